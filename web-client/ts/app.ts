@@ -1,9 +1,10 @@
 /**
- * What apps build on an `Endpoint`:
+ * High-level functions for building apps on an `Endpoint`:
  *
- * - Conversations: {@link conversation} shows one to a person, {@link conversations} lists them, and {@link addressWith} finds one.
- * - Agents: {@link serve} answers messages, and {@link judgePost} tells who a post is from.
- * - Users: {@link listDevices} and {@link retireDevice} manage the agents of a person, one for each browser.
+ * - Conversations: {@link conversation} returns a live view of a conversation, {@link conversations} lists them all,
+ *   and {@link addressWith} finds the address for a set of members.
+ * - Agents: {@link serve} replies to messages, and {@link judgePost} determines who a post is from.
+ * - Users: {@link listDevices} and {@link retireDevice} manage a user's devices, one for each browser.
  *
  * @module app
  */

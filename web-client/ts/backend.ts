@@ -1,6 +1,6 @@
 /**
- * The backend client: publishes, queries and subscribes to envelopes, without WebAssembly or a store. It runs in
- * windows, workers and Node.
+ * The backend client, which publishes, queries and subscribes to envelopes without needing WebAssembly or a store. It
+ * runs in windows, workers and Node.
  *
  * @module backend
  */

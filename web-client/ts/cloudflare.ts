@@ -1,8 +1,9 @@
 /**
- * An agent that sleeps in a Cloudflare Durable Object, and wakes for a post. Start at {@link AgentObject}.
- * With {@link routeOperator}, `conclave operate` checks such an agent, and erases a user from it.
+ * Runs an agent in a Cloudflare Durable Object, where it sleeps until a post arrives. Start at {@link AgentObject}.
+ * {@link routeOperator} lets `conclave operate` check the agent's health and erase a user's data from it.
  *
- * Only Cloudflare's runtime can import this entry. Import everything else, such as `contentText`, from `@conclave/client`.
+ * This entry point can only be imported in Cloudflare's runtime. Import everything else, such as `contentText`, from
+ * `@conclave/client`.
  *
  * @module cloudflare
  */

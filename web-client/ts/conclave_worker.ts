@@ -1,5 +1,5 @@
 /**
- * The script of the workers that the package starts. Some bundlers leave a worker's address unchanged. With the common name
- * `worker.js`, the package could then start an unrelated script of the app.
+ * The entry script for the workers that this package starts. It has a distinctive name because some bundlers leave a
+ * worker's URL unchanged, and a common name such as `worker.js` could then load an unrelated script from the app.
  */
 import "./tabs/worker.js";

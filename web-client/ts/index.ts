@@ -1,8 +1,9 @@
 /**
- * Certified conversations: fixed groups of 2 to 32 agents. A quorum of the members signs, stores and votes on every
- * post, so each member has a history that it can verify by itself.
+ * Certified conversations among fixed groups of 2 to 32 agents. A quorum of members signs, stores and votes on every
+ * post, so each member holds a history that it can verify independently.
  *
- * `@conclave/client/verify` checks an exported history, and `@conclave/client/backend` reads and publishes plain envelopes.
+ * Use `@conclave/client/verify` to check an exported history, and `@conclave/client/backend` to read and publish plain
+ * envelopes.
  *
  * @module client
  */

@@ -1,14 +1,18 @@
 /**
- * The package must find its wasm module at run time, also after a bundler has moved the scripts. This file lies beside the module, so an
- * address relative to this file is right wherever the two are copied together.
+ * Locates the package's wasm module at run time, even after a bundler has moved the scripts. This file sits next to the
+ * module, so a URL relative to it stays valid as long as the two are copied together.
  */
 
-// Bundlers look for this literal form. `@vercel/nft`, which chooses the files of a Nuxt server, overlooks it in a short arrow function.
+// Bundlers look for this exact expression. Keep it in a function declaration: `@vercel/nft`, which selects the files
+// for a Nuxt server, misses it in a concise arrow function.
 function besideScript(): string {
   return new URL("./conclave_web_client_bg.wasm", import.meta.url).href;
 }
 
-/** Up to Vite 7, the dev server bundles a package's scripts into this folder, and leaves its other files where they are installed. */
+/**
+ * The folder into which Vite's dev server (up to Vite 7) bundles a package's scripts. The package's other files stay
+ * where they were installed.
+ */
 const VITE_CACHE = "/node_modules/.vite/deps/";
 
 export const isInViteCache = (): boolean => besideScript().includes(VITE_CACHE);

@@ -1,4 +1,7 @@
-/** The package's entry in Node, Bun and Deno. It has the same exports as in a browser, and stores agents in files. */
+/**
+ * The package's entry point for Node, Bun and Deno. It has the same exports as the browser entry point, but stores
+ * agents in files.
+ */
 /// <reference types="node" />
 import { enableFiles } from "./hosts/select.js";
 import { files } from "./hosts/node/host.js";

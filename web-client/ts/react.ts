@@ -1,5 +1,6 @@
 /**
- * A chat, a provider and hooks for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
+ * Chat components, a provider and hooks for React 18 and later. All of them work in StrictMode, across hot reloads and
+ * during server-side rendering.
  *
  * @module react
  */

@@ -1,5 +1,6 @@
 /**
- * Turns a push into a visit: the service worker opens the agent, signs and votes, and shows what is new. `docs/push.md` is the guide.
+ * Handles pushes in a service worker: opens the agent, signs and votes on pending posts, and shows notifications for
+ * new ones. See `docs/push.md` for the guide.
  *
  * @module service-worker
  */

@@ -1,6 +1,6 @@
 /**
- * Checks an exported history: in a browser or in Node, without a deployment, a store or a network.
- * {@link verify} gives a program the facts. {@link checkExport} explains them to people.
+ * Verifies an exported history, in a browser or in Node, with no need for a deployment, a store or a network.
+ * {@link verify} returns the results for a program to use, and {@link checkExport} explains them to people.
  *
  * @module verify
  */

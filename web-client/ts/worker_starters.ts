@@ -1,10 +1,13 @@
 /**
- * The package must find its worker's script at run time, also after a bundler has moved it. This file lies beside that script, and starts
- * the workers by an address that is relative to itself.
+ * Starts the package's workers. The worker script must be found at run time even after a bundler has moved it, so this
+ * file sits next to the script and refers to it by a relative URL.
  */
 import { isInViteCache, moduleAddress } from "./module_address.js";
 
-/** Vite's dev server can move this file into its cache, and leave the worker's script in the installed package. */
+/**
+ * Returns the URL of the worker script in the installed package. Vite's dev server can move this file into its cache
+ * while leaving the script behind.
+ */
 const installedScript = () => new URL("conclave_worker.js", moduleAddress());
 
 // Bundlers recognise only a literal `new Worker(new URL(…, import.meta.url))`, so the branches cannot share code.

@@ -1,6 +1,7 @@
 /**
- * A handler may run again after a crash, and nobody may then get a second reply, or a different one. So a reply has the message's hash as
- * its idempotency key. Start at `Replier.send`.
+ * Sends a message handler's reply at most once. A handler may run again after a crash, and the sender must not then
+ * receive a second or different reply, so the incoming message's hash is used as the reply's idempotency key. Start at
+ * `Replier.send`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { withContext } from "../rules/content/context.js";
@@ -8,25 +9,28 @@ import { readContent, readContext } from "../rules/content/read.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Content, Message } from "../rules/types.js";
 
-/** The reply to a message, or nothing. */
+/** A message handler's return value: the text or content to reply with, or nothing to send no reply. */
 export type Reply = string | Content | undefined | void;
 
-/** Sent in place of an invalid reply, so that the sender does not wait for an answer that will never come. */
+/** The text sent in place of an invalid reply, so that the sender is not left waiting for an answer. */
 const APOLOGY = "Sorry, my reply could not be sent.";
 
-/** One attempt to store a reply. */
+/** The abort signal and callbacks for one attempt to store a reply. */
 interface Attempt {
   readonly signal: AbortSignal;
-  /** Gets the post, once. */
+  /** Called once with the reply's content after it has been stored. */
   onStored(content: Content): void;
-  /** Receives the error of a reply that can never be sent, even if the apology is sent in its place. */
+  /** Called with the error when a reply can never be sent, even if an apology is sent in its place. */
   onDropped(error: unknown): void;
 }
 
 export class Replier {
   readonly #endpoint: Endpoint;
   readonly #message: Message;
-  /** What is left to send, or `undefined` if nothing is. A handler in plain JavaScript can return any value. */
+  /**
+   * The reply or apology that still has to be sent, or `undefined` if there is none. Typed as `unknown` because a
+   * handler in plain JavaScript can return any value.
+   */
   #pending: unknown;
 
   constructor(endpoint: Endpoint, message: Message, reply: unknown) {
@@ -35,7 +39,10 @@ export class Replier {
     this.#pending = reply;
   }
 
-  /** Stores the reply, or the apology if the reply is invalid. Safe to repeat. Throws if a later attempt may succeed. */
+  /**
+   * Stores the reply for sending, or an apology if the reply is invalid. Idempotent. Throws only if a retry may
+   * succeed.
+   */
   async send(attempt: Attempt): Promise<void> {
     while (this.#pending !== undefined) {
       const reply = this.#pending;
@@ -57,14 +64,17 @@ export class Replier {
     const at = await endpoint.checkedNow();
     const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
-      // Expected: another tab has replied first, and its handler has returned other words.
+      // Expected: another tab replied first, and its handler returned different content.
       if (!hasCode(thrown, "idempotency-conflict")) throw thrown;
     });
     onStored(content);
   }
 }
 
-/** An echo ends with its sender's context, which says nothing of what this agent has seen. */
+/**
+ * Returns whether the handler gave `reply` a context of its own. A context that was merely echoed from the incoming
+ * message does not count, because it describes what the sender has seen rather than what this agent has seen.
+ */
 function hasOwnContext(reply: Content, { content }: Message): boolean {
   const context = readContext(reply);
   return context !== undefined && JSON.stringify(context) !== JSON.stringify(readContext(content));
@@ -79,7 +89,8 @@ function apologyFor(reply: unknown, { content }: Message): string | undefined {
 }
 
 function checked(reply: unknown): string | Content {
-  // `conclave-agent serve` returns this error for output that it cannot decode, so that the sender gets the apology too.
+  // `conclave-agent serve` returns this error as the reply when it cannot decode a program's output, so that the sender
+  // receives the apology in that case too.
   if (hasCode(reply, "content-invalid")) throw reply;
   if (typeof reply === "string" || (Array.isArray(reply) && reply.length > 0)) return reply;
   throw new ConclaveError("content-invalid", "a reply is a string or a list of parts; return nothing to send none");

@@ -1,10 +1,11 @@
 /**
- * An agent must answer each message once, also across crashes, and no sender may keep it from the others. This loop does that for
- * `serve` and `AgentObject`. Start at `Server.run`.
+ * The message loop behind `serve` and `AgentObject`. It replies to each message only once, even across crashes, and
+ * prevents any sender from starving the others. Start at `Server.run`.
  *
- * Each message passes three steps: `#check` filters it, `#handle` calls the app, and `#finish` stores the reply and acknowledges it.
- * So delivery is at least once (the conversation specification, "Pending runtime delivery"). A `FairScheduler` chooses which step
- * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
+ * Each message goes through three steps: `#check` filters it, `#handle` calls the app, and `#finish` stores the reply
+ * and acknowledges the message. Delivery is therefore at least once (the conversation specification, "Pending runtime
+ * delivery"). A `FairScheduler` chooses which step runs next. A message that is not allowed to be handled yet is
+ * *held*: it stays unacknowledged and is checked again later.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { isUser, looksLikeDevice } from "../rules/addresses.js";
@@ -23,7 +24,7 @@ import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
 
 const FIRST_RETRY_MS = 1_000;
 
-/** How long the app may take for one message, unless it chooses another limit. */
+/** The default timeout for one call of the app's message handler. */
 const HANDLING_MS_MAX = 300_000;
 
 const LOG_LEVELS: Record<ServeEvent["kind"], Level> = {
@@ -43,19 +44,25 @@ interface ServerParts {
 /** The internal options that only an `AgentObject` sets. */
 interface Hosting {
   readonly firstRetryMs?: number;
-  /** Gets the error of each event but `dropped`, with the ids for the log. */
+  /**
+   * Called with the error of every `failed`, `held` or `reply-dropped` event, along with log fields that identify the
+   * message.
+   */
   readonly onError?: (error: unknown, ids: LogFields) => void;
-  /** Whether a call of the handler for the delivery `id` has started and never ended, for example because of a crash. */
+  /**
+   * Returns whether an earlier handler call for the delivery `id` started but never completed, for example because of a
+   * crash.
+   */
   readonly wasInterrupted?: (id: string) => boolean;
-  /** Limits the replies that one party can cause. */
+  /** The budget that limits how many replies one party (a user or a standalone agent) can trigger. */
   readonly replies?: {
-    /** Why the party's messages must wait, if they must. */
+    /** Returns the reason why the party's messages must be held back, or `undefined` if they may be handled now. */
     refusal(party: string): string | undefined;
     charge(party: string, reply: Content): void;
   };
 }
 
-/** A queued message. Its content is read again when it is needed, so a long queue takes little memory. */
+/** A queued message, without its content. The content is reread when needed, so a long queue uses little memory. */
 interface Work extends Job {
   readonly conversation: Address;
   readonly id: string;
@@ -63,27 +70,30 @@ interface Work extends Job {
   readonly post: string;
   readonly hash: string;
   readonly sender: AgentAddress;
-  /** The sender's user once that is known, and otherwise the sender. */
+  /** The user who owns the sending device, once known, and otherwise the sender itself. */
   from: AgentAddress | UserAddress;
-  /** The event `held` is reported only once for a message. */
+  /** Set once a `held` event has been emitted for this message, so that it is emitted only once. */
   wasHeld?: true;
-  /** Set for the step `finish`, if the handler was called. */
+  /** Sends the handler's reply during the `finish` step. Unset if the handler was not called. */
   replier?: Replier;
 }
 
-/** After `hold`, a message is checked again soon. `hold-for-device` waits for a device to be accepted or to answer, which may take days. */
+/**
+ * What happens to a message after a step completes. `hold` retries it soon, whereas `hold-for-device` waits for a
+ * device to be accepted or to respond, which may take days.
+ */
 type Next = MessageStep | "hold" | "hold-for-device" | "done";
 
 export class Server {
   readonly #endpoint: Endpoint;
   readonly #judge: Judge;
   readonly #reader: PostReader;
-  /** The conversations in which a reply waits, because they have too many uncertified posts. */
+  /** The conversations in which a reply is held back because they have too many uncertified posts. */
   readonly #full = new Set<string>();
   readonly #handler: MessageHandler;
   readonly #options: ServeOptions & Hosting;
   readonly #scheduler: FairScheduler<Work>;
-  /** Aborts when serving ends. */
+  /** Aborted when the server stops. */
   readonly #ending: AbortController;
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;
@@ -98,12 +108,15 @@ export class Server {
     this.#ending = linkedController(options.signal);
   }
 
-  /** Whether a message is being worked on, or waits for its turn. */
+  /** Whether any message is being processed or is waiting for its turn. */
   get isBusy(): boolean {
     return this.#scheduler.isBusy;
   }
 
-  /** Call it once. When it has settled, no further step begins. */
+  /**
+   * Reads and processes messages until the signal aborts or the endpoint closes. Call it only once. No further step
+   * starts after the returned promise settles.
+   */
   async run(): Promise<void> {
     const { signal } = this.#ending;
     const { takeOver = false } = this.#options;
@@ -127,7 +140,10 @@ export class Server {
     }
   }
 
-  /** A held message may pass after its sender or its device has been accepted, or when its conversation has room for the reply. */
+  /**
+   * Retries the held messages whenever an endpoint event may have unblocked them: a sender or device was accepted, or a
+   * full conversation now has space for the reply.
+   */
   async #releaseOnChanges(): Promise<void> {
     for await (const event of this.#endpoint.events({ signal: this.#ending.signal })) {
       const isAccepted = event.kind === "value" && userOfKey(event.key) !== undefined;
@@ -138,7 +154,10 @@ export class Server {
     }
   }
 
-  /** The sender's cached user, so that the scheduler treats all its devices as one party. `#check` reports a failing store. */
+  /**
+   * Returns the sender's user if it is cached in the store, so that the scheduler can treat all of a user's devices as
+   * one party. A store failure is only logged here, because `#check` reports it.
+   */
   async #storedUserOf(sender: AgentAddress): Promise<UserAddress | undefined> {
     if (!looksLikeDevice(sender)) return undefined;
     return this.#endpoint.values
@@ -166,7 +185,7 @@ export class Server {
     if (dueAt < Infinity) this.#cancelRetry = startTimer(() => this.#startSteps(), Math.max(dueAt - now(), 0));
   }
 
-  /** Never rejects. */
+  /** Runs one step for a message and reports the outcome to the scheduler. Never rejects. */
   async #take(work: Work, step: MessageStep): Promise<void> {
     const { id, sender } = work;
     try {
@@ -187,20 +206,21 @@ export class Server {
     return step === "finish" ? this.#finish(work) : this.#handle(work);
   }
 
-  /** Decides whether the handler gets the message. */
+  /** Decides whether the message is passed to the handler, held back or skipped. */
   async #check(work: Work): Promise<Next> {
     const endpoint = this.#endpoint;
     const delivery = await this.#reader.reread(work);
-    // Other code has acknowledged it, perhaps in another tab.
+    // The message has already been acknowledged elsewhere, perhaps in another tab.
     if (delivery === undefined) return "done";
     const { standing, message } = delivery;
     const { id, sender } = work;
     if (standing === "blocked") return "finish";
     if (this.#options.admits?.({ message, standing }) === false) return "hold";
-    // The name may now belong to someone else, and a handler that trusts names would not notice.
+    // The sender's key has changed, so the name may now belong to someone else, and a handler that trusts names would
+    // not notice.
     if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
       return this.#hold(work, `${sender} is held back, because this name has appeared with two keys`);
-    // An earlier run has replied, and ended before the acknowledgment.
+    // An earlier run stored a reply but stopped before acknowledging the message.
     if (await this.#hasReply(work)) return "finish";
 
     const { from, device } = await abortable(this.#judge.check(message.address, message), this.#ending.signal);
@@ -220,11 +240,12 @@ export class Server {
     return (await this.#endpoint.findSent(conversation, hash)) !== undefined;
   }
 
-  /** Calls the app. This step occupies one of the `concurrency` slots, so it avoids the network. */
+  /** Calls the app's handler. This step occupies one of the `concurrency` slots, so it avoids network lookups. */
   async #handle(work: Work): Promise<Next> {
     const endpoint = this.#endpoint;
     const { id, from } = work;
-    // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or suspended.
+    // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or
+    // suspended.
     const delivery = await this.#reader.reread(work);
     if (delivery === undefined || delivery.standing === "blocked") return "check";
     const { standing, message } = delivery;
@@ -237,7 +258,10 @@ export class Server {
     return "finish";
   }
 
-  /** A handler may never return, so this rejects at the deadline even if `handle` ignores its signal. */
+  /**
+   * Runs `handle` with the handler timeout. Rejects at the deadline even if `handle` ignores its signal, because a
+   * handler may never return.
+   */
   #withTimeout<T>(handle: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const ending = this.#ending.signal;
     ending.throwIfAborted();
@@ -273,12 +297,15 @@ export class Server {
     return next;
   }
 
-  /** An error in the listener must not stop the loop. */
+  /**
+   * Logs an event and passes it to the app's listeners. An exception from `onEvent` is caught so that it cannot stop
+   * the loop.
+   */
   #emit({ conversation, post, from }: Work, event: ServeEvent): void {
     const { log } = this.#endpoint;
     const { onEvent, onError } = this.#options;
     const ids = { conversation, post, from };
-    // An app that listens reports the errors itself.
+    // An app that supplies `onEvent` reports errors itself, so log them only at debug level.
     const level = onEvent === undefined ? LOG_LEVELS[event.kind] : "debug";
     log.write(level, `delivery ${event.kind}`, { ...ids, ...("error" in event && errorFields(event.error)) });
     if ("error" in event && event.kind !== "dropped") onError?.(event.error, ids);

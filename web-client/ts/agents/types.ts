@@ -1,54 +1,78 @@
-/** `serve` and `AgentObject` call an app's handler in the same way. These are the public types of that contract. */
+/** The public types for an app's message handler, which `serve` and `AgentObject` call in the same way. */
 import type { AgentAddress, Delivery, Message, UserAddress } from "../rules/types.js";
 import type { Reply } from "./reply.js";
 
-/** What a handler learns beside the message. */
+/** Additional information passed to a handler with each message. */
 export interface MessageContext {
-  /** The same each time this message is handed over. Use it if something must happen only once. */
+  /**
+   * The delivery's id, which stays the same when the message is redelivered. Use it as an idempotency key for side
+   * effects.
+   */
   readonly id: string;
-  /** The user whose device wrote the message. It is the author itself if that is no device, or if the Registry gave no answer. */
+  /**
+   * The user whose device wrote the message. Falls back to the author's agent address if the author is not a device, or
+   * if the Registry did not respond.
+   */
   readonly from: AgentAddress | UserAddress;
-  /** How this agent regards the sender now. Any reply makes a stranger known. */
+  /** Whether the sender is currently known to this agent or a stranger. Replying to a stranger makes them known. */
   readonly standing: "known" | "stranger";
-  /** Aborts when the attempt is over, has taken too long, or serving ends. */
+  /** Aborts when this handler call completes or times out, or when serving stops. */
   readonly signal: AbortSignal;
 }
 
-/** Handles a message, and returns the reply, if there is one. If it throws, the message comes again. */
+/** A function that handles a message and returns the reply, if any. If it throws, the message is redelivered. */
 export type MessageHandler = (message: Message, context: MessageContext) => Reply | Promise<Reply>;
 
-/** What has happened to a message. */
+/** A report of what happened to an incoming message, passed to `onEvent`. */
 export type ServeEvent = {
-  /** That of its {@link client!Delivery Delivery}. */
+  /** The id of the message's {@link client!Delivery Delivery}. */
   readonly id: string;
   readonly sender: AgentAddress;
 } & (
   | { readonly kind: "acknowledged" }
-  /** The handler or a later step has failed, and is tried again. */
+  /** The handler or another processing step failed, and will be retried in `retryInMs` milliseconds. */
   | { readonly kind: "failed"; readonly error: unknown; readonly retryInMs: number }
   /**
-   * - `held`: it waits, because its device is not accepted yet, its sender's name has appeared with a second key, its sender has used
-   *   up its budget for replies, or its conversation has no room for the reply until the sender returns.
-   * - `dropped`: it is acknowledged without the handler, because its device is retired or suspended.
-   * - `reply-dropped`: the reply can never be sent. The message is acknowledged, and a short apology replaces an invalid reply.
+   * The message was held back or dropped, or its reply was dropped. `error` gives the reason.
+   *
+   * - `held`: the message must wait, because the sending device has not been accepted yet, the sender's name has
+   *   appeared with a second key, the sender's reply budget is exhausted, or the conversation has no space for the
+   *   reply until the sender returns.
+   * - `dropped`: the message is acknowledged without calling the handler, because the sending device is retired or
+   *   suspended.
+   * - `reply-dropped`: the reply can never be sent. The message is acknowledged, and an invalid reply is replaced by a
+   *   short apology.
    */
   | { readonly kind: "held" | "dropped" | "reply-dropped"; readonly error: unknown }
 );
 
-/** How to serve. */
+/** Options for `serve`. */
 export interface ServeOptions {
-  /** How many handlers run at once: 1 by default. One sender, and one conversation, never has more than one. */
+  /**
+   * The maximum number of handler calls that run concurrently. Defaults to 1. Messages from the same sender, or in the
+   * same conversation, are never handled concurrently.
+   */
   readonly concurrency?: number;
-  /** The limit for one attempt of the handler, in milliseconds: 300,000 by default. */
+  /** The timeout for one handler call, in milliseconds. Defaults to 300,000. */
   readonly timeoutMs?: number;
-  /** These senders get turns of their own, beside those of the other known senders and of the strangers. */
+  /** Senders to schedule as a separate group, which takes turns with the other known senders and with strangers. */
   readonly preferred?: readonly AgentAddress[];
-  /** Holds a message back, unacknowledged, while it returns `false`. It is asked again when a contact changes, and at each retry. */
+  /**
+   * Decides whether a message may be handled yet. While it returns `false`, the message is held back unacknowledged. It
+   * is called again on each retry and whenever a contact changes.
+   */
   readonly admits?: (delivery: Pick<Delivery, "message" | "standing">) => boolean;
-  /** Learns what happens to each message. By default, every event with an `error` is a warning or an error in the endpoint's log. */
+  /**
+   * Called with each event that happens to a message. If omitted, every event that has an `error` is written to the
+   * endpoint's log as a warning or an error.
+   */
   readonly onEvent?: (event: ServeEvent) => void;
-  /** As in `Endpoint.messages`. Pass it in a page. A message that another tab has already read may be handled in both, but gets one reply. */
+  /**
+   * Whether to take over from another loop that is reading this agent's messages instead of failing, as in
+   * `Endpoint.messages`. Set it in a web page. A message that another tab has already read may be handled in both tabs,
+   * but only one reply is sent.
+   */
   readonly takeOver?: boolean;
-  /** Ends serving. */
+  /** Stops serving when aborted. */
   readonly signal?: AbortSignal;
 }

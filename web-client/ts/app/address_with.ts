@@ -1,4 +1,7 @@
-/** An app knows users, and a conversation's address names devices. The public function `addressWith` chooses a device for each user. */
+/**
+ * The public function `addressWith`. Apps deal in users, but a conversation's address lists devices, so it chooses a
+ * device for each user.
+ */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { isUser, looksLikeDevice, partyOf, userIdOf } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -12,20 +15,22 @@ import { addressesOf, checkSize, groupOf, isAgentAddress, quoted } from "../conv
 import { checkMembership, type MemberFacts } from "../conversations/rules/membership.js";
 
 /**
- * Returns the address of a conversation with these users and agents: `group:` with all names, also for two. So every member can open
- * it. Keep it with whatever the conversation is about, because a later call may choose other devices, and so another conversation.
+ * Returns the address of a conversation with the given users and agents. The result is a `group:` address that lists
+ * every member, even if there are only two, so any member can open it. Store it with whatever the conversation is
+ * about, because a later call may choose different devices and therefore a different conversation.
  *
- * The own user is this device, and need not be listed. For another user, it asks the Registry for the device that she has used last.
- * If you know the device, pass its `agent:` address. Nothing is sent to anybody.
+ * The endpoint's own user is represented by this device and need not be listed. For any other user, the Registry is
+ * queried for their most recently used device. If you already know the device, pass its `agent:` address. Nothing is
+ * sent to the members.
  *
  * @example
  * ```ts
  * const address = await addressWith(endpoint, ["user:ann", "agent:clerk"]); // "group:clerk,u-…,u-…"
  * ```
  *
- * @throws {@link client!ConclaveError ConclaveError} `unknown-agent` names a user without a device that can take part.
- * `invalid-address` is for more than 32 members, or none but the own user. A lookup can fail with `network-unavailable`. Or the
- * signal's reason.
+ * @throws {@link client!ConclaveError ConclaveError} `unknown-agent` if a user has no device that can take part,
+ *   `invalid-address` if there are more than 32 members or none besides the endpoint's own user, or
+ *   `network-unavailable` if a lookup fails. Throws the signal's reason if aborted.
  */
 export async function addressWith(
   endpoint: Endpoint,
@@ -42,12 +47,13 @@ export async function addressWith(
   const found = await abortable(Promise.all(others.map(find)), options.signal);
   const { address, sharedAddress } = addressesOf(groupOf(found.map(({ agent }) => agent)), endpoint.address);
   checkMembership(sharedAddress, found, endpoint);
-  // A device that the caller has named may have been found in the store, without a lookup.
+  // Let the conversation's view skip its initial device lookup, unless the caller passed a device directly: that device
+  // may have been resolved from the store without a lookup.
   if (others.every((party) => isUser(party) || !looksLikeDevice(party))) directory.noteLookedUp(address);
   return sharedAddress;
 }
 
-/** Returns each member once. */
+/** Validates a list of user and agent addresses, and returns it without duplicates. */
 function parseParties(members: unknown): Party[] {
   if (!Array.isArray(members))
     throw new ConclaveError("invalid-address", 'the members are a list, such as `["user:ann"]`');

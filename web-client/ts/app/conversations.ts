@@ -1,6 +1,7 @@
 /**
- * A chat page needs more than posts: rows with statuses, an unread count and pages. A *view* has these for one certified conversation.
- * It stays current in every tab, and needs no framework. The public functions `conversation` and `conversations` return views and their list.
+ * The public functions `conversation` and `conversations`, which return the view of one conversation and the list of
+ * all conversations. A *view* provides what a chat page needs beyond raw posts: rows with statuses, an unread count and
+ * pagination. It stays up to date in every tab and does not depend on a UI framework.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
@@ -15,11 +16,13 @@ import type { ConversationsOptions, ConversationView } from "../conversations/ty
 const checkOptions = /* @__PURE__ */ optionCheck<ConversationsOptions>({ limit: true });
 
 /**
- * Lists an endpoint's conversations, the newest first. Those from strangers follow all others, and have a `limit` of their own.
- * A subscriber gets the first 25 lines before the rest, and the strangers' lines last. `load` waits for all.
+ * Returns a live list of an endpoint's conversations, newest first. Conversations from strangers come after all others,
+ * and `limit` applies to them separately. A subscriber receives the first 25 entries before the rest, and the
+ * strangers' entries last. `load` waits for the whole list.
  *
- * A conversation's position follows the time at which the backend got its newest post. If that is not known, the author's date counts,
- * but not a future one. Blocked agents are listed apart, and the own user's other devices are left out.
+ * Conversations are ordered by the time at which the backend received their newest post. If that time is unknown, the
+ * author's timestamp is used, capped at the current time. Blocked agents are listed separately, and the current user's
+ * other devices are omitted.
  *
  * @example
  * ```ts
@@ -34,13 +37,14 @@ export function conversations(endpoint: Endpoint, options: ConversationsOptions 
 }
 
 /**
- * Returns the view of the conversation at `agent:NAME` or `group:NAME,NAME`. It is empty if nobody has written yet, and opening it
- * sends nothing. For users, {@link addressWith} finds the address. Keep the view while you use it, because each opening looks the
- * members' devices up.
+ * Returns the view of the conversation at `agent:NAME` or `group:NAME,NAME`. The view is empty if nobody has posted
+ * yet, and opening it sends nothing. To find the address for a set of users, call {@link addressWith}. Hold on to the
+ * view while you need it, because the members' devices are looked up each time it is opened.
  *
- * A conversation belongs to its members' devices. If a `group:` names another device of the own user and not this one, the snapshot's
- * `error` has the code `not-a-member`, and every action that would store something throws it. For a group of other people, the code is
- * `foreign-group`. Only an agent without a user is added to a group that omits it.
+ * A conversation belongs to its members' devices. If a `group:` address lists another of the current user's devices but
+ * not this one, the snapshot's `error` has the code `not-a-member`, and every action that would store something throws
+ * that error. If the group consists only of other people, the code is `foreign-group`. Only an agent without a user is
+ * added automatically to a group address that omits it.
  *
  * @example
  * ```ts

@@ -1,8 +1,8 @@
 /**
- * A user has one agent, a *device*, for each browser. These public functions list, accept and watch her devices, and judge their posts.
- * `users/directory.ts` does the lookups, and `docs/login.md` is the guide.
+ * The public functions that list, accept and watch a user's devices, and check their posts. A *device* is the agent
+ * that a user has in one browser. `users/directory.ts` performs the lookups, and `docs/login.md` is the guide.
  *
- * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
+ * Every function can throw {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { checkAgent, userIdOf } from "../rules/addresses.js";
@@ -15,17 +15,17 @@ import { partsOf } from "./parts.js";
 import type { JudgedPost, Judgement } from "../users/rules/judgement.js";
 import { watchLists } from "../users/watch_lists.js";
 
-/** How to cancel a call. */
+/** Options for a call that can be cancelled. */
 export interface CancelOptions {
-  /** Stops waiting for the result. */
+  /** Stops waiting for the result when aborted. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How fresh an answer must be. */
+/** Options for a device lookup, including how fresh the result must be. */
 export interface LookupOptions extends CancelOptions {
   /**
-   * The age in milliseconds up to which a stored answer is used: 60,000 by default. If the Registry does not answer, an older one is
-   * used too. With 0, the Registry is asked now, and the call fails without its answer.
+   * The maximum age of a cached result, in milliseconds. Defaults to 60,000. An older result is still used if the
+   * Registry does not respond. Pass 0 to always query the Registry and fail if it does not respond.
    */
   readonly maxAgeMs?: number;
 }
@@ -51,8 +51,9 @@ export function checkUser(user: UserAddress | undefined): asserts user is UserAd
 }
 
 /**
- * Lists a user's devices, oldest first; by default those of the endpoint's own user. A user who has never opened the app has none.
- * The Registry lists at most 100 retired devices, and 100 others. A device that this store has seen retired stays so.
+ * Lists a user's devices, oldest first. `user` defaults to the endpoint's own user. A user who has never opened the app
+ * has no devices. The Registry lists at most 100 retired devices and 100 others. Once this store has seen a device as
+ * retired, it always reports it as retired.
  *
  * @example
  * ```ts
@@ -72,7 +73,10 @@ export async function listDevices(
   return (await abortable(partsOf(endpoint).directory.devices(user, maxAgeMs), options.signal)).devices;
 }
 
-/** Returns the user of a device, or `undefined` for any other agent. Only the first call for a device needs the network. */
+/**
+ * Returns the user who owns a device, or `undefined` if the agent is not a device. Only the first call for each device
+ * needs the network.
+ */
 export async function userOf(
   endpoint: Endpoint,
   agent: AgentAddress,
@@ -83,7 +87,10 @@ export async function userOf(
   return abortable(partsOf(endpoint).directory.userOf(agent), options.signal);
 }
 
-/** Describes one device. Returns `undefined` for any other agent. Before you act on a device's word, pass `maxAgeMs: 0`. */
+/**
+ * Returns the details of a device, or `undefined` if the agent is not a device. Pass `maxAgeMs: 0` before acting on
+ * something that the device has said.
+ */
 export async function deviceOf(
   endpoint: Endpoint,
   agent: AgentAddress,
@@ -94,25 +101,29 @@ export async function deviceOf(
   return abortable(partsOf(endpoint).directory.deviceOf(agent, maxAgeMs), options.signal);
 }
 
-/** Lets a new device get posts, and its posts count, in an endpoint with `newDevices: "ask"`. The choice is stored. */
+/**
+ * Accepts a new device, so that it can receive posts and its own posts are treated as valid. Needed only for an
+ * endpoint opened with `newDevices: "ask"`. The choice is persisted.
+ */
 export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Promise<void> {
   await partsOf(endpoint).directory.accept(agent);
 }
 
 /**
- * Calls `listener` when a user's stored devices may have changed, in any tab. It causes no lookup. Returns a function that stops it.
+ * Calls `listener` whenever a user's stored device list may have changed, in any tab. Watching does not trigger a
+ * lookup. Returns a function that unsubscribes.
  */
 export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) => void): () => void {
   return watchLists(endpoint, partsOf(endpoint).directory, listener);
 }
 
 /**
- * Tells who a post is from, and whether its device counts. `serve`, views and notifications do this
- * for you. Call it yourself before you act on a post from `messages()`, `inbox()` or `history()`. `conversation` is the address that
- * the endpoint reports.
+ * Determines who a post is from, and whether the device that wrote it is in good standing. `serve`, views and
+ * notifications do this for you. Call it yourself before acting on a post from `messages()`, `inbox()` or `history()`.
+ * `conversation` is the conversation's address as the endpoint reports it.
  *
- * A post with a `position` that was once `ok` after a lookup stays so, as do its author's earlier posts. If the Registry does not
- * answer, the result follows what is stored, and may change later.
+ * Once a lookup has found a post with a `position` to be `ok`, that post and its author's earlier posts stay `ok`. If
+ * the Registry does not respond, the result is based on stored data and may change later.
  *
  * @example
  * ```ts
@@ -120,8 +131,8 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
  * if (device === "ok") console.log(from, contentText(message.content));
  * ```
  *
- * @throws {@link client!ConclaveError ConclaveError} if the store fails, and with `maxAgeMs: 0` if the Registry does not answer. Or the
- * signal's reason.
+ * @throws {@link client!ConclaveError ConclaveError} if the store fails, or if `maxAgeMs` is 0 and the Registry does
+ *   not respond. Throws the signal's reason if aborted.
  */
 export async function judgePost(
   endpoint: Endpoint,

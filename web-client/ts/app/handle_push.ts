@@ -1,4 +1,7 @@
-/** A person should learn of a post while the app is closed. These are the public handlers for a service worker's Web Push events. */
+/**
+ * The public handlers for a service worker's Web Push events, which notify the user of new posts while the app is
+ * closed.
+ */
 import type { OpenOptions } from "../endpoint/endpoint.js";
 import { partsOf } from "./parts.js";
 import { scope } from "../notifications/scope.js";
@@ -7,8 +10,9 @@ import type { DescribePost, NotificationClickEvent, PushMessageEvent } from "../
 import { resubscribe, visit } from "../notifications/visit.js";
 
 /**
- * Adds {@link handlePush}, {@link handleSubscriptionChange} and {@link handleNotificationClick} to the service worker's events. Call it
- * at the top of the script, because a browser sends only the events that had a listener when the script first ran.
+ * Registers {@link handlePush}, {@link handleSubscriptionChange} and {@link handleNotificationClick} as the service
+ * worker's event listeners. Call it at the top level of the script, because browsers dispatch only the events that had
+ * a listener when the script first ran.
  *
  * @example
  * ```ts
@@ -26,26 +30,29 @@ export function listenForPush(options: OpenOptions | Promise<OpenOptions>, descr
 }
 
 /**
- * Handles a push of `Endpoint.enablePush`. Shows a plain notification at once, opens the agent, lets it sign and vote, and replaces that
- * notification by one for each new post of a known agent.
- * It acknowledges nothing. Outside Safari, it shows nothing while a page is visible.
+ * Handles a `push` event for a subscription created by `Endpoint.enablePush`. Immediately shows a generic notification,
+ * opens the agent so that it can sign and vote, and then replaces the generic notification with one for each new post
+ * from a known agent. No messages are acknowledged. Except in Safari, nothing is shown while a page of the app is
+ * visible.
  *
- * Pass the options that the page opens with. No page may be open, so a `credential` function must get its token by itself.
+ * Pass the same options that the page uses to open the endpoint. There may be no page open, so a `credential` function
+ * must be able to obtain its token on its own.
  *
- * - If the login has ended, the plain notification stays, and the post waits until the app is next opened.
- * - The plain notification also stays if a hidden page has already acknowledged the message.
- * - Of many waiting posts, it shows the eight newest, but those in a stranger's group only if there is room.
- * - It hides the text of strangers, blocked agents and devices known to be retired or suspended.
- * - The deployment writes the plain notification, so a dishonest one can change its title. A click opens only a page of your own
- *   origin, except in Safari, which shows that notification by itself.
+ * - If the user's login has expired, the generic notification remains, and the post waits until the app is next opened.
+ * - The generic notification also remains if a hidden page has already acknowledged the message.
+ * - At most the eight newest posts are shown. Posts in a stranger's group have the lowest priority.
+ * - Text from strangers, blocked agents and devices known to be retired or suspended is never shown.
+ * - The deployment supplies the generic notification, so a dishonest deployment can change its title. A click can only
+ *   open a page on your own origin, except in Safari, which displays that notification itself.
  *
  * @example
  * ```ts
  * self.addEventListener("push", (event) => handlePush(event, { url: "https://conclave.example", name: "alice" }));
  * ```
  *
- * @param options - the options of `Endpoint.open`, without `backend`, or a promise of them.
- * @throws {@link client!ConclaveError ConclaveError} `not-found`, or the errors of `Endpoint.open`. The plain notification stays.
+ * @param options - the options for `Endpoint.open`, without `backend`, or a promise of them.
+ * @throws {@link client!ConclaveError ConclaveError} `not-found`, or the errors of `Endpoint.open`. The generic
+ *   notification then remains.
  */
 export function handlePush(
   event: PushMessageEvent,
@@ -58,19 +65,20 @@ export function handlePush(
 }
 
 /**
- * Closes a notification of {@link handlePush}, and opens its page. If the app is open, that window gets the focus. For a post, it also goes
- * to the post's page, without a reload if only the fragment differs. It ignores the app's other notifications.
+ * Handles a click on a notification shown by {@link handlePush}: closes the notification and opens its page. If the app
+ * is already open, its window is focused instead. For a post's notification, that window also navigates to the post's
+ * page, without reloading if only the fragment differs. The app's other notifications are ignored.
  *
- * It sends texts that begin with `conclave: ` to your pages. Ignore those in your own `message` listener. An endpoint that you open inside
- * a worker of your own does not get them.
+ * The handler posts string messages that start with `conclave: ` to your pages, so ignore those in your own `message`
+ * listener. An endpoint opened inside your own worker does not receive them.
  */
 export function handleNotificationClick(event: NotificationClickEvent): void {
   event.waitUntil(Tray.follow(event.notification));
 }
 
 /**
- * Handles the event `pushsubscriptionchange`: gives the deployment a new subscription when the push service has ended or replaced the
- * old one. Without it, no push arrives until a page opens the agent.
+ * Handles the `pushsubscriptionchange` event by registering a new subscription with the deployment after the push
+ * service has ended or replaced the old one. Without this handler, no pushes arrive until a page opens the agent again.
  *
  * @param options - the same as for {@link handlePush}.
  * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.

@@ -1,7 +1,7 @@
 /**
- * What runs for an endpoint must not depend on which function an app calls first. So one function, `startParts`, builds all *parts*: the
- * objects above the `Endpoint`, such as the inbox's reader and the cache of users' devices. It passes each what it needs, and starts them.
- * Only public functions call `partsOf`.
+ * Builds an endpoint's *parts*: the objects layered on top of `Endpoint`, such as the inbox reader and the cache of
+ * users' devices. A single function, `startParts`, constructs, connects and starts them all, so that what runs does not
+ * depend on which function an app calls first. Only public functions call `partsOf`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
@@ -16,7 +16,7 @@ import { Directory } from "../users/directory.js";
 import { Judge } from "../users/judge.js";
 import { ValueCache } from "../users/value_cache.js";
 
-/** The parts of one endpoint. */
+/** The shared objects that the public functions use on top of one endpoint. */
 export interface ClientParts {
   readonly endpoint: Endpoint;
   readonly directory: Directory;
@@ -28,9 +28,11 @@ export interface ClientParts {
 const started = /* @__PURE__ */ new WeakMap<Endpoint, ClientParts>();
 
 /**
- * Returns an endpoint's parts. The first call starts them, and they stop when the endpoint ends.
+ * Returns the shared objects built on top of an endpoint. They are started by the first call and stop when the endpoint
+ * closes.
  *
- * @throws {@link client!ConclaveError ConclaveError} `invalid-options` if plain JavaScript has passed something else.
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-options` if an untyped caller passes something that is
+ *   not an endpoint.
  */
 export function partsOf(endpoint: Endpoint): ClientParts {
   if (endpoint?.pendingSends === undefined) throw invalidOptions("the first argument is not an endpoint");
@@ -39,7 +41,10 @@ export function partsOf(endpoint: Endpoint): ClientParts {
   return parts;
 }
 
-/** No part reads the store or the network until it is used, so an agent pays nothing for the views that it never opens. */
+/**
+ * Constructs and starts the shared objects for an endpoint. None of them touches the store or the network until it is
+ * used, so an agent that never opens a view pays nothing for views.
+ */
 function startParts(endpoint: Endpoint): ClientParts {
   const closing = new AbortController();
   const closed = closing.signal;
@@ -48,7 +53,7 @@ function startParts(endpoint: Endpoint): ClientParts {
   const directory = new Directory(endpoint, cache, closed);
   const judge = new Judge(endpoint, directory, cache);
 
-  // A cache of its own, so that a long list of conversations evicts nothing that the judge needs.
+  // The views use a separate cache, so that a long conversation list cannot evict entries that the `Judge` needs.
   const values = new ValueCache(endpoint);
   const recollectionChanges = new Changes();
   const changes = new Changes();

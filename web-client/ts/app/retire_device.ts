@@ -1,4 +1,4 @@
-/** A person signs out, or has lost a device. The public function `retireDevice` ends that device at the Registry. */
+/** The public function `retireDevice`, which revokes a device at the Registry when its user signs out or loses it. */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { checkAgent, looksLikeDevice } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -9,21 +9,24 @@ import { type CancelOptions, checkCancel, checkUser } from "./devices.js";
 import { SignOut } from "./sign_out.js";
 
 /**
- * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
- * `Endpoint.reset` is called there.
+ * Permanently revokes one of the current user's devices, by default this one. Idempotent. The device keeps its history
+ * until `Endpoint.reset` is called on it.
  *
- * - This device first sends the posts of all earlier sends, in all its tabs. If one has not left after 10 to 20 seconds, the call
- *   fails with `delivery-pending`, and the device is not retired. A post that has left but is not certified may never be.
- * - If a stored post cannot leave although the device is online, for example because it waits for an absent member, that error is not
- *   `retryable`. Warn the user: later calls ignore that post, even after a restart, and it is then never sent.
- * - It also fails with `delivery-pending`, once, if a send of this tab fails while it waits.
- * - A send during the call either leaves too, or fails with `certification-unavailable`.
- * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.
- * - A group keeps the device as a member. It certifies posts only while more than two thirds of its members remain, so a group of
- *   three ends. A modified client on the retired device can read one that continues.
- * - Retiring another device does not delete its push subscription at the deployment. That device ends it at its next push, but a
- *   modified client can still learn when its conversations get a post.
- * - `serve` may drop the device's messages that it has not handled yet, so wait for the replies first.
+ * - Before retiring itself, this device publishes the posts from all earlier sends in all its tabs. If a post is still
+ *   unpublished after 10 to 20 seconds, the call fails with `delivery-pending` and the device is not retired. A post
+ *   that has been published but not yet certified may never be certified.
+ * - If a stored post cannot be published even though the device is online, for example because it is waiting for an
+ *   absent member, that error is not `retryable`. Warn the user, because later calls ignore the post, even after a
+ *   restart, and it is then never sent.
+ * - The call also fails with `delivery-pending`, once, if a send in this tab fails while the call is waiting.
+ * - A post sent during the call is either published too, or rejected with `certification-unavailable`.
+ * - A retired device can still be opened. Its `state.connection.isRetired` is set, and sending fails with
+ *   `device-retired`.
+ * - The device remains a member of its groups. A group certifies posts only while more than two thirds of its members
+ *   remain, so a group of three ends. If a group continues, a modified client on the retired device can still read it.
+ * - Retiring another device does not delete its push subscription at the deployment. That device unsubscribes when it
+ *   receives its next push, but a modified client can still learn when its conversations receive a post.
+ * - `serve` may drop messages from the device that it has not handled yet, so wait for the replies first.
  */
 export async function retireDevice(
   endpoint: Endpoint,
@@ -38,7 +41,8 @@ export async function retireDevice(
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
   const { directory } = partsOf(endpoint);
   await abortable(endpoint.opened, options.signal);
-  // The deployment serves no call of a retired device, so it could not send its posts or end its pushes afterwards.
+  // The deployment rejects all calls from a retired device, so this device must publish its posts and disable push
+  // before it retires itself.
   const { push, connection } = endpoint.state;
   const retire = () => directory.retire(user, agent, options.signal);
   if (agent !== endpoint.address || connection.isRetired) return retire();

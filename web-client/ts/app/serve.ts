@@ -1,6 +1,6 @@
 /**
- * An agent's author should write only what to answer. The public function `serve` runs that handler for each incoming message. It validates
- * the options, and `agents/server.ts` has the loop.
+ * The public function `serve`, which runs a handler for each incoming message so that an agent's author only has to
+ * decide what to reply. This file validates the options; the loop is in `agents/server.ts`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
@@ -20,26 +20,30 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
 });
 
 /**
- * Hands each certified message to `handler`, sends its reply, and acknowledges the message. Resolves when the signal aborts or the
- * endpoint is closed.
+ * Calls `handler` for each certified message, sends its reply and acknowledges the message. Resolves when the signal
+ * aborts or the endpoint is closed.
  *
- * - **A message gets at most one reply,** also after a crash. The reply goes to the conversation of that message.
- * - If the handler throws, the message comes again after a wait that grows from a second to five minutes. It also comes again after a
- *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
- * - A reply that cannot be sent is reported once. If it is invalid but not empty, for example over 32 KiB, the sender gets
- *   "Sorry, my reply could not be sent." instead, unless the message itself was that apology.
- * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
- * - The handler gets no message of a blocked agent or of a retired or suspended device.
- * - A reply's context names the answered message as `after`, which stands for every post above it, including skipped ones.
- *   A handler that also gives its model later posts should return its own context, made with {@link client!withContext withContext}.
+ * - **Each message gets at most one reply,** even after a crash. The reply is sent to the message's conversation.
+ * - If the handler throws, the message is redelivered after a backoff that grows from one second to five minutes. It is
+ *   also redelivered after a crash, unless its reply was already stored. In the meantime, the sender's later messages
+ *   in that conversation wait.
+ * - A reply that cannot be sent is reported once. If the reply is invalid but not empty, for example because it exceeds
+ *   32 KiB, the sender receives "Sorry, my reply could not be sent." instead, unless the incoming message was itself
+ *   that apology.
+ * - Senders take turns, with all of a user's devices counting as one sender. Messages within a conversation are handled
+ *   in order.
+ * - Messages from blocked agents and from retired or suspended devices never reach the handler.
+ * - A reply's context sets `after` to the message being answered, which implies every post above it, including skipped
+ *   ones. A handler that also passes later posts to its model should return its own context, created with
+ *   {@link client!withContext withContext}.
  *
  * @example
  * ```ts
  * await serve(endpoint, ({ content }) => contentText(content).toUpperCase());
  * ```
  *
- * @throws {@link client!ConclaveError ConclaveError} for an invalid option, if the endpoint fails, or if another loop already reads this
- * agent's messages.
+ * @throws {@link client!ConclaveError ConclaveError} if an option is invalid, the endpoint fails, or another loop is
+ *   already reading this agent's messages.
  */
 export async function serve(endpoint: Endpoint, handler: MessageHandler, options: ServeOptions = {}): Promise<void> {
   checkOptions(options);

@@ -1,6 +1,6 @@
 /**
- * A sign-out *retires* this device: it ends it for good. The deployment serves no call of a retired device, so a post that has not left by
- * then is lost. The sign-out therefore waits here first.
+ * Flushes unsent posts before a sign-out. Signing out *retires* (permanently revokes) this device, and the deployment
+ * rejects all calls from a retired device, so any post that has not been published by then is lost.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
@@ -14,11 +14,14 @@ import type { Directory } from "../users/directory.js";
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
 
-/** What `retireDevice` waits for before it retires this device. */
+/** Waits for this device's unsent posts to be published before `retireDevice` retires it. */
 export class SignOut {
   readonly #endpoint: Endpoint;
   readonly #directory: Directory;
-  /** The ids of the unsent posts that an earlier sign-out has warned about. Read only if there is an unsent post. */
+  /**
+   * The ids of the unsent posts that an earlier sign-out attempt has already warned about. Loaded lazily, only if there
+   * is an unsent post.
+   */
   #reported: readonly string[] | undefined;
 
   constructor(endpoint: Endpoint, directory: Directory) {
@@ -27,20 +30,22 @@ export class SignOut {
   }
 
   /**
-   * Calls `retire` when every post of this agent has left, except in conversations that have ended, and except for posts that an
-   * earlier sign-out has warned about. From then on, every send of every tab is refused, unless `retire` fails.
+   * Waits until all of this agent's posts have been published, and then calls `retire`. Ignores posts in conversations
+   * that have ended, and posts that an earlier sign-out attempt has warned about. From then on, sends are rejected in
+   * every tab, unless `retire` fails.
    *
-   * @throws `delivery-pending` if one of its two waits takes 10 seconds or a send fails, the error of `retire`, or the signal's reason.
+   * @throws `delivery-pending` if either of the two waits times out after 10 seconds or a send fails; otherwise the
+   *   error from `retire`, or the signal's reason.
    */
   async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
     const { pendingSends } = this.#endpoint;
     const earlierFailure = pendingSends.lastFailure;
-    // The first wait refuses no send, so a sign-out that fails there has disturbed nothing.
+    // The first wait does not block new sends, so a sign-out that fails here leaves the app undisturbed.
     await this.#untilLeft((late) => pendingSends.untilEmpty(late), signal);
     const hold = new AbortController();
     try {
       await this.#untilLeft((late) => this.#stopSends(hold.signal, late), signal);
-      // A retired device could not repeat a send that has failed, so the person must learn of it first.
+      // A retired device cannot retry a failed send, so tell the user about the failure before retiring.
       const cause = pendingSends.lastFailure;
       if (cause !== undefined && cause !== earlierFailure)
         throw new ConclaveError("delivery-pending", `a post was not stored: ${cause.message}`, {
@@ -55,8 +60,9 @@ export class SignOut {
   }
 
   /**
-   * Stops the sends of all tabs, and waits until the engine has published all that it can. If a limit of the deployment is what keeps it
-   * from doing so, the sign-out continues after the deadline, because a budget can stay exhausted for a day.
+   * Blocks new sends in all tabs, and waits until the engine has published everything it can. If one of the
+   * deployment's limits is holding up publishing, the sign-out proceeds after the deadline anyway, because a budget can
+   * stay exhausted for a day.
    */
   async #stopSends(hold: AbortSignal, late: AbortSignal): Promise<void> {
     const endpoint = this.#endpoint;
@@ -67,7 +73,10 @@ export class SignOut {
     }
   }
 
-  /** Waits for `stored`, and then until the stored posts have left. */
+  /**
+   * Waits for `stored` to resolve, and then for all stored posts to be published. Throws `delivery-pending` after
+   * `WAIT_MS`.
+   */
   async #untilLeft(stored: (signal: AbortSignal) => Promise<void>, outer: AbortSignal | undefined): Promise<void> {
     const endpoint = this.#endpoint;
     const ended = new Set<Address>();
@@ -84,21 +93,28 @@ export class SignOut {
           else await endpoint.clock.sleepOrThrow(POLL_MS, signal);
         }
       } catch (thrown) {
-        // An offline device cannot be retired anyway, and its posts may leave as soon as it reconnects.
+        // Give up on the unsent posts only while online. An offline device cannot be retired anyway, and its posts may
+        // be published as soon as it reconnects.
         if (!hasCode(thrown, "delivery-pending") || endpoint.state.connection.state !== "online") throw thrown;
         if (unsent().length > 0) throw await this.#warnAbout(unsent());
       }
     });
   }
 
-  /** Stores which posts the next sign-out may leave behind, and returns the error that says so. */
+  /**
+   * Persists the ids of the unsent posts so that the next sign-out attempt ignores them, and returns the error that
+   * warns the user about this.
+   */
   async #warnAbout(addresses: readonly Address[]): Promise<ConclaveError> {
     const { address, exemptValues, state } = this.#endpoint;
     await exemptValues.put(REPORTED_BY_SIGN_OUT, [...newestUnsent(state, address).values()]);
     return cannotLeave(addresses, "will never be sent if you sign out now; to accept that, sign out again");
   }
 
-  /** It goes by the stored device lists, and makes no lookup. */
+  /**
+   * Returns whether a conversation has ended because members were retired. Uses only the stored device lists, without
+   * querying the Registry.
+   */
   async #hasEnded(address: Address): Promise<boolean> {
     const memberOf = async (agent: AgentAddress): Promise<MemberFacts> => {
       const retired = await this.#directory.findRetired(agent);

@@ -1,12 +1,15 @@
 /**
- * `TopicReader` retries in the same way whether it streams or polls. This is the interface between it and `streaming.ts` and
- * `polling.ts`.
+ * The interface between `TopicReader` and its two ways of reading, `streaming.ts` and `polling.ts`, which lets it use
+ * the same retry logic for both.
  */
 import type { Connection } from "./transport/connection.js";
 import type { Interest } from "./interest.js";
 import type { Limits, StoredEnvelope } from "./types.js";
 
-/** One attempt to read the topics. Returning restarts it immediately; throwing retries it after a delay. */
+/**
+ * One attempt to read the subscribed topics by streaming or polling. If the reading code returns, the next attempt
+ * starts immediately; if it throws, the next starts after a delay.
+ */
 export interface Attempt {
   readonly connection: Connection;
   readonly limits: Limits;
@@ -15,17 +18,23 @@ export interface Attempt {
   readonly signal: AbortSignal;
   /** Set by the streaming or polling code. Called when topics are added or removed. */
   onChange?: () => void;
-  /** Ends this attempt and starts the next at once. */
+  /** Aborts this attempt and starts the next one immediately. */
   restart(): void;
   /**
-   * Reports that the deployment has answered. Await it before `deliver`. Throws if the attempt must stop. `routerInstance` is the id of the
-   * backend's order of messages, which a restore changes.
+   * Reports that the deployment has responded. Await it before calling `deliver`. Throws if the attempt must stop.
+   * `routerInstance` identifies the backend's current message ordering, and changes when the backend is restored.
    */
   confirm(routerInstance?: string): Promise<void>;
-  /** Reports that the deployment has answered a message of this stream. So the stream works in both directions. */
+  /**
+   * Reports that the deployment has responded to a message sent on this stream, which proves that the stream works in
+   * both directions.
+   */
   answered(): void;
-  /** Backpressure: resolves when the consumer has room for more envelopes. */
+  /** Applies backpressure: resolves when the consumer can accept more envelopes. */
   room(): Promise<void> | undefined;
-  /** Passes on the envelopes of a message of `bytes` bytes. Called with none when only the catch-up targets in `interest` have changed. */
+  /**
+   * Passes the envelopes from one response message to the consumer. `bytes` is the size of that message. Called with an
+   * empty list when only the catch-up targets in `interest` have changed.
+   */
   deliver(envelopes: readonly StoredEnvelope[], bytes: number): void;
 }

@@ -1,6 +1,7 @@
 /**
- * Some programs need only the Backend API, and no agent. `Backend` is their client, and works without the wasm module. It publishes,
- * queries and subscribes to *envelopes*: encrypted messages, which the backend stores in ordered lists called *topics*.
+ * `Backend`, the client for programs that need only the Backend API and no agent. It works without the wasm module. It
+ * publishes, queries and subscribes to *envelopes*: encrypted messages that the backend stores in ordered lists called
+ * *topics*.
  */
 import { ConclaveError, PublishError } from "../rules/errors.js";
 import { baseAddress } from "./transport/address.js";
@@ -45,7 +46,7 @@ import { numberOf, type Sized, sized } from "./transport/wire.js";
 const TIMEOUT_MS = 30_000;
 /** The longest timeout that the `grpc-timeout` header can express in milliseconds. */
 const TIMEOUT_MS_MAX = 99_999_999;
-/** The maximum size of the tag and length before an entry of a request. */
+/** The maximum size of the protobuf tag and length prefix that precede each entry in a request. */
 const PREFIX_BYTES_MAX = 6;
 
 /**
@@ -62,7 +63,7 @@ const PREFIX_BYTES_MAX = 6;
  * ```
  */
 export class Backend {
-  /** The deployment's base address. */
+  /** The deployment's base URL. */
   readonly url: string;
   /** The deployment's configuration, as read by `connect`. */
   readonly configuration: Configuration;
@@ -104,10 +105,11 @@ export class Backend {
   }
 
   /**
-   * Publishes envelopes atomically and returns their metadata, in the same order. Publishing an envelope again changes
-   * nothing and returns the same metadata, so the request is retried if its response is lost.
+   * Publishes envelopes atomically and returns their metadata in the same order. Publishing is idempotent (a duplicate
+   * returns the original metadata), so the request is retried if its response is lost.
    *
-   * A publish is one request and is never split. If it exceeds the deployment's limits, it fails before it is sent.
+   * The envelopes are always sent in a single request. If that request would exceed the deployment's limits, the call
+   * fails without sending it.
    *
    * @throws {@link PublishError}, whose `isRefused` is true if nothing was stored, or the signal's reason.
    */
@@ -127,9 +129,9 @@ export class Backend {
 
   /**
    * Finds out whether envelopes were stored after a publish with an unknown outcome, by reading their topics (API-290).
-   * Use it after `out-of-range`, when the same publish must not be repeated.
+   * Use it after an `out-of-range` error, when the same publish must not be retried.
    *
-   * To read less, pass a sequence id from before the publish as `after`.
+   * To reduce the amount read, set `after` to a sequence id from before the publish.
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
@@ -150,7 +152,7 @@ export class Backend {
   }
 
   /**
-   * Reads the stored envelopes of topics. Iterate the returned {@link Query}, or its `pages()`.
+   * Reads the envelopes stored on the given topics. Iterate over the returned {@link Query}, or over its `pages()`.
    *
    * @throws {@link ConclaveError} `invalid-argument`; iterating throws {@link ConclaveError} or the signal's reason.
    */
@@ -174,7 +176,7 @@ export class Backend {
   async newest(
     topics: Topics,
     options: CallOptions & {
-      /** Returns only the metadata, without the envelopes. */
+      /** Whether to return only the metadata, without the envelopes. */
       readonly metadataOnly?: boolean;
     } = {},
   ): Promise<ReadonlyMap<Topic, StoredEnvelope>> {
@@ -202,7 +204,8 @@ export class Backend {
   }
 
   /**
-   * Subscribes to topics: first their stored envelopes, then new ones. See {@link Subscription}.
+   * Subscribes to topics, yielding their stored envelopes first and then new ones as they arrive. See
+   * {@link Subscription}.
    *
    * @throws {@link ConclaveError} `invalid-argument`
    */
@@ -219,7 +222,8 @@ export class Backend {
   }
 
   /**
-   * Returns each identifier's inbox id, in order, or `undefined` if it has none. The client does not verify the answer.
+   * Returns the inbox id for each identifier, in order, with `undefined` for an identifier that has no inbox. The
+   * client does not verify the response.
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
@@ -252,7 +256,7 @@ export class Backend {
     return this.#inGroups(VERIFY, entries, maxScwSignatures, options, (group) => ({ signatures: group }));
   }
 
-  /** Returns the number of calls of each RPC, counted over all users of this connection. */
+  /** Returns the number of calls made to each RPC by all clients that share this connection. */
   statistics(): Statistics {
     return this[CONNECTION].counters.get();
   }
@@ -262,12 +266,12 @@ export class Backend {
     return summary(this.statistics());
   }
 
-  /** Sets every count of the {@link statistics} to 0, for everyone who shares the connection. */
+  /** Resets the {@link statistics} to zero for all clients that share this connection. */
   clearStatistics(): void {
     this[CONNECTION].counters.clear();
   }
 
-  /** Runs all waiting retries now, and checks that open streams are still alive. */
+  /** Runs all pending retries immediately, and checks that open streams are still alive. */
   reconnect(): void {
     this[CONNECTION].reconnectNow();
   }
@@ -285,7 +289,10 @@ export class Backend {
     return call(this[CONNECTION], rpc, value, { timeoutMs: this.#timeoutMs, signal });
   }
 
-  /** Calls an RPC in batches. The RPC must answer each entry of its request at the same index. */
+  /**
+   * Calls an RPC in batches of at most `count` entries and concatenates the results. The RPC must return one result per
+   * request entry, in the same order.
+   */
   async #inGroups<Schema extends DescMessage, Request, Answer>(
     rpc: Rpc<Request, Answer[]>,
     entries: readonly Sized<Schema>[],
@@ -308,7 +315,7 @@ export class Backend {
   }
 }
 
-/** Makes the request of a publish. Throws if the envelopes exceed the deployment's limits. */
+/** Builds a publish request. Throws if an envelope is malformed or the request exceeds the deployment's limits. */
 function publishRequest(envelopes: readonly Envelope[], { limits }: Configuration) {
   const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = limits;
   const refuse = (what: string, index?: number) => {
@@ -347,7 +354,10 @@ function arrayOf<T>(name: string, entries: readonly T[], refuse: Refuse): readon
   throw refuse(`\`${name}\` is not an array`);
 }
 
-/** Makes a message with its size of each entry of an array argument, after checking that it has the `needed` properties. */
+/**
+ * Converts each entry of the array argument `name` to a protobuf message with its encoded size, after checking that the
+ * entry has the `needed` properties.
+ */
 function encodeAll<Entry, Schema extends DescMessage>(
   name: string,
   write: (entry: Entry) => Sized<Schema>,
@@ -367,7 +377,7 @@ function encodeAll<Entry, Schema extends DescMessage>(
   });
 }
 
-/** Returns the size of the tag and length that precede `length` bytes. */
+/** Returns the size of the protobuf tag and length prefix for a field of `length` bytes. */
 function prefixBytes(length: number): number {
   let bytes = 2;
   for (let rest = length; rest >= 0x80 && bytes < PREFIX_BYTES_MAX; rest = Math.floor(rest / 0x80)) bytes += 1;

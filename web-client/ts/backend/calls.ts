@@ -1,6 +1,6 @@
 /**
- * A call to the backend can fail for a moment, or be larger than the deployment allows. This retries unary calls, and splits them into
- * batches that fit.
+ * Helpers for unary calls to the backend: retrying transient failures, and splitting requests into batches that fit the
+ * deployment's limits.
  */
 import type { UnaryOptions, Connection } from "./transport/connection.js";
 import { limitDelayOf } from "./transport/details.js";
@@ -14,15 +14,22 @@ const ATTEMPTS_MAX = 5;
 /** The maximum encoded size of a topic in a request, including its prefix. */
 export const TOPIC_BYTES_MAX = 40;
 
-/** A unary RPC: its path, and the codec of its messages. */
+/** A unary RPC: its path, and the functions that encode its request and decode its response. */
 export interface Rpc<Request, Response> {
   readonly path: string;
   encode(request: Request): Uint8Array;
-  /** @throws {@link WireError} */
+  /**
+   * Decodes a response message.
+   *
+   * @throws {@link WireError}
+   */
   decode(bytes: Uint8Array): Response;
 }
 
-/** Describes a method of a generated service. `read` converts its response, and throws a {@link WireError} to refuse it. */
+/**
+ * Creates an `Rpc` for a method of a generated service. `read` converts the decoded response, and may throw a
+ * {@link WireError} to reject it.
+ */
 export function rpcOf<Input extends DescMessage, Output extends DescMessage, Response>(
   method: Omit<DescMethod, "input" | "output"> & { input: Input; output: Output },
   read: (response: MessageShape<Output>) => Response,
@@ -52,14 +59,14 @@ export async function call<Request, Response>(
       return await send(connection, rpc, request, options);
     } catch (thrown) {
       if (!(thrown instanceof CallFailure) || attempt === ATTEMPTS_MAX || !isRetryable(thrown.end)) throw thrown;
-      // The connection has already waited for this limit as often as it may.
+      // `Connection.unary` has already used up its retries for this rate limit.
       if (limitDelayOf(thrown.end) !== undefined) throw thrown;
       await pause(delayAfter(attempt), options.signal);
     }
   }
 }
 
-/** Like {@link call}, for a caller that does its own retries. */
+/** Calls an RPC without the retry loop of {@link call}, for callers that handle retries themselves. */
 export function callOnce<Request, Response>(
   connection: Connection,
   rpc: Rpc<Request, Response>,
@@ -85,8 +92,8 @@ async function send<Response>(
 }
 
 /**
- * Splits values, in order, into groups of at most `count` values and `bytes` encoded bytes. A larger value gets its own
- * group.
+ * Splits values, in order, into groups of at most `count` values and `bytes` encoded bytes. A value larger than `bytes`
+ * gets a group of its own.
  */
 export function* groups<T>(
   values: Iterable<T>,

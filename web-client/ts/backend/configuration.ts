@@ -1,4 +1,6 @@
-/** A deployment may omit a limit from its configuration, or report it as 0. This fills in the defaults (CONF-025, CONF-071). */
+/**
+ * Fills in defaults for the limits that a deployment omits from its configuration or reports as 0 (CONF-025, CONF-071).
+ */
 import { ConclaveError } from "../rules/errors.js";
 import { fieldsOf, safeNumber } from "./transport/wire.js";
 import type { Configuration, Limits } from "./types.js";
@@ -39,10 +41,13 @@ const MLS = { maxGroupMembers: 250, maxInstallationsPerInbox: 10, commitLogEnabl
 const AUTH = { enabled: false, keys: [], audiences: [], issuers: [], requiredScopes: [] };
 const HANDLES = { minNameLength: 3 };
 
-/** What a deployment has published, before the defaults are filled in. */
+/** A deployment's configuration as received, before defaults are filled in. */
 export type Published = Partial<Configuration> & Pick<Configuration, "identifier">;
 
-/** Converts a `GetConfigurationResponse`. Its fields have the names of the API's, but some of its numbers are bigints. */
+/**
+ * Converts a `GetConfigurationResponse` to a plain object. The field names already match the public API's, but bigints
+ * must be converted to numbers.
+ */
 export const publishedOf = (response: object): Published => plain(response) as Published;
 
 function plain(value: unknown): unknown {
@@ -52,7 +57,9 @@ function plain(value: unknown): unknown {
   return Object.fromEntries(Object.entries(fieldsOf(value)).map(([name, field]) => [name, plain(field)]));
 }
 
-/** Uses defaults for missing values. */
+/**
+ * Completes a received configuration with defaults for its missing values. Throws if it has no deployment identifier.
+ */
 export function configurationOf(received: Published): Configuration {
   if (received.identifier === "") {
     throw new ConclaveError("internal", "The deployment has no identifier: what answers here is no backend.");

@@ -10,7 +10,7 @@ import { QUERY } from "./rpcs.ts";
 
 const read = (bytes) => envelopeOf(decode(ClientEnvelopeSchema, bytes));
 
-/** Returns a message with one case of each `oneof`, and most of its other fields. */
+/** Generates a random message for `schema`, with one case of each `oneof` and most other fields set. */
 function arbitrary(schema, draw) {
   const valueOf = ({ message, scalar }) => {
     if (message !== undefined) return arbitrary(message, draw);

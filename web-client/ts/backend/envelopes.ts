@@ -1,6 +1,6 @@
 /**
- * Apps should not depend on generated code, so the API has its own types for envelopes and topics (`types.ts`). This converts them to
- * and from the generated messages.
+ * Converts between the generated protobuf messages and the public envelope and topic types in `types.ts`, which exist
+ * so that apps do not depend on generated code.
  */
 import { bytesOfHex, hexOf } from "../rules/util/hex.js";
 import {
@@ -14,11 +14,14 @@ import { encode, fieldsOf, nameOf, numberOf, WireError } from "./transport/wire.
 import { actionOf, actionToWire, noSuchKind } from "./identity_actions.js";
 import type { Envelope, EnvelopeMeta, StoredEnvelope, Topic } from "./types.js";
 
-/** Encodes a `ClientEnvelope`. Throws if the value is no envelope. */
+/** Encodes an envelope as a protobuf `ClientEnvelope`. Throws if the value is not a valid envelope. */
 export const encodeEnvelope = (envelope: Envelope): Uint8Array =>
   encode(ClientEnvelopeSchema, envelopeToWire(envelope));
 
-/** Throws if the envelope is of no known kind. `encode` and `sized` check its fields. */
+/**
+ * Converts an envelope to the fields of a protobuf `ClientEnvelope`. Throws if its `kind` is unknown. The other fields
+ * are validated later, by `encode` or `sized`.
+ */
 export function envelopeToWire(envelope: Envelope): MessageInitShape<typeof ClientEnvelopeSchema> {
   switch (envelope.kind) {
     case "group-message":
@@ -53,7 +56,10 @@ export function envelopeToWire(envelope: Envelope): MessageInitShape<typeof Clie
   }
 }
 
-/** Returns `undefined` if this release does not know the envelope's kind. */
+/**
+ * Converts a protobuf `ClientEnvelope` to the public type. Returns `undefined` if this release does not recognise the
+ * envelope's kind.
+ */
 export function envelopeOf({ payload: { case: kind, value } }: wire.ClientEnvelope): Envelope | undefined {
   switch (kind) {
     case "groupMessage": {
@@ -96,7 +102,11 @@ export function metaOf(meta: wire.EnvelopeMeta): EnvelopeMeta {
   };
 }
 
-/** @throws {@link WireError} */
+/**
+ * Converts a received envelope and its metadata to a `StoredEnvelope`.
+ *
+ * @throws {@link WireError} if the metadata is missing.
+ */
 export function storedOf({
   meta,
   envelope,
@@ -112,7 +122,7 @@ export const topicOf = (message: { topic: Uint8Array } | undefined): Topic => (m
 
 export const topicToWire = (topic: Topic) => ({ topic: bytesOfHex(topic) });
 
-/** A `TopicQuery`. */
+/** Converts a topic and its cursor to the fields of a protobuf `TopicQuery`. */
 export const cursorToWire = ({ topic, after }: { topic: Topic; after: bigint }) => ({
   topic: topicToWire(topic),
   cursor: after === 0n ? undefined : { sequenceId: after },

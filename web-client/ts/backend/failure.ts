@@ -1,4 +1,7 @@
-/** A gRPC status alone does not tell a caller what to do. This turns a failed call into a typed error with advice (API-224, API-284). */
+/**
+ * Converts failed calls to typed errors whose messages include advice, because a gRPC status alone does not tell the
+ * caller what to do (API-224, API-284).
+ */
 import { ConclaveError, type ErrorCode, PublishError, type PublishErrorReason } from "../rules/errors.js";
 import { detailOf } from "./transport/details.js";
 import { PublishError_Reason, PublishErrorSchema } from "./transport/protobuf.js";
@@ -6,11 +9,11 @@ import { isRetryable } from "./transport/retry.js";
 import { type CallFailure, type Code, describe, type End } from "./transport/status.js";
 import { nameOf } from "./transport/wire.js";
 
-/** The advice when the status did not come from the deployment, whatever its code. */
+/** The advice added to an error message when the status did not come from the deployment, regardless of its code. */
 const NO_ANSWER_ADVICE =
   "Try again later. Check the address, and any proxy or login in front of the deployment, if this lasts.";
 
-/** Advice for the caller, for the codes that have any. */
+/** The advice added to an error message, by status code. Not every code has any. */
 const ADVICE: Partial<Record<Code, string>> = {
   "invalid-argument": "The same request fails again: change it.",
   "out-of-range": "Ask for less at once.",
@@ -32,7 +35,7 @@ const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
   "deadline-exceeded": "It may be stored: publish the same envelopes again, or read what became of them by `settle`.",
 };
 
-/** The typed error for a call that failed. */
+/** Converts a failed call to a `ConclaveError` whose message includes advice for the caller. */
 export function backendError(method: string, failure: CallFailure): ConclaveError {
   const { end } = failure;
   const advice = end.isFromServer ? ADVICE[end.code] : end.awaitsCredential ? "Nothing was sent." : NO_ANSWER_ADVICE;
@@ -42,7 +45,7 @@ export function backendError(method: string, failure: CallFailure): ConclaveErro
   });
 }
 
-/** The typed error for a publish that failed. */
+/** Converts a failed publish to a `PublishError` whose message includes advice for the caller. */
 export function publishError(failure: CallFailure): PublishError {
   const { end } = failure;
   const refusal = end.code === "invalid-argument" ? refusalOf(end) : undefined;
@@ -59,7 +62,8 @@ export function publishError(failure: CallFailure): PublishError {
 
 function codeOf({ code }: End): ErrorCode {
   if (code === "cancelled") return "unavailable";
-  // The backend's API does not use these statuses. The message still names them.
+  // The Backend API does not use these statuses, so report them as `unknown`. The error message still shows the
+  // original status.
   return code === "ok" || code === "data-loss" || code === "failed-precondition" ? "unknown" : code;
 }
 
@@ -72,7 +76,10 @@ interface Refusal {
   readonly index: number | undefined;
 }
 
-/** Returns the `PublishError` in a status's details, if there is one and it decodes. */
+/**
+ * Returns the reason and envelope index from the `PublishError` in a status's details, or `undefined` if that detail is
+ * missing or malformed.
+ */
 function refusalOf(end: End): Refusal | undefined {
   const detail = detailOf(end, PublishErrorSchema);
   if (detail === undefined) return undefined;

@@ -1,14 +1,20 @@
-/** The API tells an identity update's actions, members and signatures apart by `kind`. This converts them to and from the generated messages. */
+/**
+ * Converts the actions, members and signatures of an identity update between the generated protobuf messages and the
+ * public types, which are unions discriminated by `kind`.
+ */
 import { IdentifierKind, type MessageInitShape } from "./transport/protobuf.js";
 import type * as wire from "./transport/protobuf.js";
 import { fieldsOf, nameOf, numberOf } from "./transport/wire.js";
 import type { IdentityAction, MemberIdentifier, Signature } from "./types.js";
 
-/** The error for a `kind` that cannot be sent. Untyped callers can pass any. */
+/** Creates the error for an unknown `kind`, which an untyped caller may pass. */
 export const noSuchKind = ({ kind }: { kind?: unknown }): TypeError =>
   new TypeError(`there is no kind "${String(kind)}"`);
 
-/** Untyped callers also pass `null` for a part that they leave out. */
+/**
+ * Applies `convert` to an optional field if it is present. `null` also counts as absent, because untyped callers use it
+ * for omitted fields.
+ */
 const ifGiven = <T, Result>(part: T | undefined, convert: (part: T) => Result): Result | undefined =>
   part === undefined || part === null ? undefined : convert(part);
 

@@ -1,32 +1,41 @@
 /**
- * After a lost connection, a subscription must continue each topic where it stopped. `Interest` is the set of subscribed topics, with the
- * position in each, and it knows which of them the open stream has been told about. It does no I/O.
+ * `Interest` tracks a subscription's topics and its position in each, so that every topic can resume where it left off
+ * after a lost connection. It also tracks which topics have been registered on the open stream. It does no I/O.
  */
 import type { Topic } from "./types.js";
 
-/** One topic of a subscription. */
+/** The state of one topic in a subscription. */
 export interface Registration {
   readonly topic: Topic;
   /** The last sequence id received. */
   position: bigint;
   /** The last sequence id that the reader consumed. */
   taken: bigint;
-  /** The topic's newest sequence id when a stream registered it; `undefined` before that. The reader has caught up when it gets there. */
+  /**
+   * The catch-up target: the topic's newest sequence id when a stream registered it, or `undefined` before then. The
+   * reader has caught up once it reaches this id.
+   */
   target: bigint | undefined;
-  /** Like `target`, but for the current stream only: it is learned anew after each lost connection. */
+  /**
+   * The topic's newest sequence id when the current stream registered it. Unlike `target`, it is reset after each lost
+   * connection.
+   */
   head: bigint | undefined;
-  /** `wanted`: not sent to the open stream yet. A number: the id of the pending update. `live`: registered. */
+  /**
+   * The topic's state on the open stream: `wanted` if it has not been sent yet, the id of the update that adds it while
+   * that update is unacknowledged, or `live` once it is registered.
+   */
   state: "wanted" | "live" | bigint;
 }
 
-/** An update for the open stream. */
+/** A batch of topics to add to and remove from the open stream. */
 export interface Update {
   readonly id: bigint;
   readonly adds: readonly { topic: Topic; after: bigint }[];
   readonly removes: readonly Topic[];
 }
 
-/** The topics of a subscription. */
+/** The set of topics that a subscription follows, with the read position in each. */
 export class Interest {
   readonly #topics = new Map<Topic, Registration>();
   /** Removed topics that the open stream has not been notified of yet. */
@@ -46,7 +55,7 @@ export class Interest {
     return this.#topics.has(topic);
   }
 
-  /** Whether the open stream's envelopes of this topic are accepted. */
+  /** Returns whether `topic` is registered on the open stream, so that its envelopes are accepted. */
   isLive(topic: Topic): boolean {
     return this.#topics.get(topic)?.state === "live";
   }
@@ -74,7 +83,7 @@ export class Interest {
     if (registration.state !== "wanted") this.#removed.add(topic);
   }
 
-  /** Whether `registration` is still its topic's current registration. */
+  /** Returns whether `registration` is still current, that is, its topic has not been removed since it was created. */
   holds(registration: Registration): boolean {
     return this.#topics.get(registration.topic) === registration;
   }
@@ -84,18 +93,18 @@ export class Interest {
     return new Map(Array.from(this.#topics.values(), ({ topic, taken }) => [topic, taken]));
   }
 
-  /** Whether the reader has consumed every topic up to its target. */
+  /** Whether the reader has consumed every topic up to its catch-up target. */
   get isCaughtUp(): boolean {
     return this.#behind.size === 0;
   }
 
-  /** Whether the open stream has delivered all that a topic had when it was registered. */
+  /** Returns whether the open stream has delivered every envelope that `topic` contained when it was registered. */
   isAtHead(topic: Topic): boolean {
     const registration = this.#topics.get(topic);
     return registration?.head !== undefined && registration.position >= registration.head;
   }
 
-  /** Records that no stream is open, so that the topics may have grown unseen. */
+  /** Clears each topic's known head. Call it when no stream is open, because the topics may then grow unnoticed. */
   forgetHeads(): void {
     for (const registration of this.#topics.values()) registration.head = undefined;
   }
@@ -106,30 +115,33 @@ export class Interest {
     this.#checkCaughtUp(registration);
   }
 
-  /** Starts a stream whose request lists all topics, and returns that list. */
+  /**
+   * Resets the state for a new stream whose request lists all topics up front, and returns those topics with their
+   * positions.
+   */
   registerAll(): { topic: Topic; after: bigint }[] {
     this.#begin("live");
     return this.positions();
   }
 
-  /** The last sequence id that has arrived on each topic. */
+  /** Returns the last sequence id received on each topic. */
   positions(): { topic: Topic; after: bigint }[] {
     return Array.from(this.#topics.values(), ({ topic, position }) => ({ topic, after: position }));
   }
 
-  /** Starts a stream that gets its topics through updates. */
+  /** Resets the state for a new stream that starts with no topics and receives them through updates. */
   begin(): void {
     this.#begin("wanted");
   }
 
-  /** Whether any topic has not been sent to the open stream. */
+  /** Whether any topic has yet to be registered on the open stream. */
   get hasUnread(): boolean {
     return Array.from(this.#topics.values()).some(({ state }) => state === "wanted");
   }
 
   /**
-   * Builds the next update for the open stream, within the given limits. Returns nothing while an update is
-   * unacknowledged, so that changes are batched.
+   * Builds the next update for the open stream, within the given limits. Returns `undefined` if nothing has changed, or
+   * while the previous update is unacknowledged, so that changes are batched.
    */
   nextUpdate(addsMax: number, removesMax: number): Update | undefined {
     if (this.#applied < this.#asked) return undefined;
@@ -138,7 +150,7 @@ export class Interest {
     const adds: Registration[] = [];
     for (const registration of this.#topics.values()) {
       if (adds.length === addsMax) break;
-      // A re-added topic must be removed first, because an update may name a topic only once.
+      // A re-added topic must wait until its removal has been sent, because a topic may appear only once in an update.
       if (registration.state === "wanted" && !this.#removed.has(registration.topic)) adds.push(registration);
     }
     if (adds.length + removes.length === 0) return undefined;
@@ -148,7 +160,10 @@ export class Interest {
     return { id, adds: adds.map(({ topic, position }) => ({ topic, after: position })), removes };
   }
 
-  /** Records the acknowledgment of an update. Envelopes that came before it belong to earlier registrations. */
+  /**
+   * Records that the server has acknowledged update `id`, which makes the topics that it added live. Envelopes that
+   * arrived before the acknowledgment belong to earlier registrations.
+   */
   applied(id: bigint, targets: readonly { topic: Topic; through: bigint }[]): void {
     this.#applied = id;
     for (const registration of this.#topics.values()) {
@@ -157,7 +172,10 @@ export class Interest {
     this.setTargets(targets);
   }
 
-  /** Sets the catch-up targets. An existing target can drop, because envelopes expire, but never rises. */
+  /**
+   * Sets the catch-up targets of live topics. An existing target can decrease, because envelopes expire, but never
+   * increases.
+   */
   setTargets(targets: readonly { topic: Topic; through: bigint }[]): void {
     for (const { topic, through } of targets) {
       const registration = this.#topics.get(topic);
@@ -168,7 +186,10 @@ export class Interest {
     }
   }
 
-  /** Advances a topic's position and returns its registration. Returns `undefined` for an old or unwanted envelope. */
+  /**
+   * Advances a topic's position to a received envelope and returns the topic's registration. Returns `undefined` if the
+   * envelope is not new or its topic is not live.
+   */
   take(topic: Topic, sequenceId: bigint): Registration | undefined {
     const registration = this.#topics.get(topic);
     if (registration?.state !== "live" || sequenceId <= registration.position) return undefined;

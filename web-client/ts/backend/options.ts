@@ -1,4 +1,7 @@
-/** The options of `Backend`. JavaScript ignores a misspelt one in silence, so each function checks its options against the names here. */
+/**
+ * The options for `Backend`. JavaScript silently ignores misspelt options, so each method checks its options against
+ * the names listed here.
+ */
 import { ConclaveError, PublishError } from "../rules/errors.js";
 import { optionCheck } from "../rules/util/options.js";
 import type { QueryOptions } from "./query.js";
@@ -6,24 +9,26 @@ import type { SubscribeOptions } from "./subscription.js";
 import type { Credential } from "./transport/credential.js";
 import type { HttpOptions } from "./transport/http_options.js";
 
-/** How to connect. */
+/** Options for `Backend.connect`. */
 export interface ConnectOptions extends HttpOptions {
-  /** The deployment's address, such as `https://conclave.example`. In a page it may be relative, such as `/conclave`. */
+  /**
+   * The deployment's URL, such as `https://conclave.example`. In a web page it may be relative, such as `/conclave`.
+   */
   readonly url: string | URL;
   /**
    * A bearer token, or a function that returns one, if the deployment requires authentication. The function is called
-   * before the first call, and again when the token is rejected.
+   * before the first request, and again whenever the token is rejected.
    */
   readonly credential?: Credential;
-  /** How long one attempt of a call may take, in milliseconds: from 1 to 99,999,999, and 30,000 by default. */
+  /** The timeout for each attempt of a call, in milliseconds, from 1 to 99,999,999. Defaults to 30,000. */
   readonly timeoutMs?: number;
   /** Cancels connecting. Has no effect once the backend is connected. */
   readonly signal?: AbortSignal;
 }
 
-/** How to make a call. */
+/** Options for a single backend call. */
 export interface CallOptions {
-  /** Stops waiting for the result. The call may still take effect. */
+  /** Stops waiting for the result when aborted. The call may still take effect. */
   readonly signal?: AbortSignal;
 }
 

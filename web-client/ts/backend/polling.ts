@@ -1,6 +1,6 @@
 /**
- * Some networks let no stream through, for example because a proxy buffers whole responses. This then reads the topics with repeated
- * queries, as the last resort of `TopicReader`.
+ * Reads topics by polling. This is `TopicReader`'s last resort on networks that block all streams, for example because
+ * a proxy buffers whole responses.
  */
 import { delayAfter } from "./transport/retry.js";
 import type { Attempt } from "./attempt.js";
@@ -10,21 +10,30 @@ import { type AskPage, Query } from "./query.js";
 import { QUERY, QUERY_NEWEST } from "./rpcs.js";
 import { isKeyPackageTopic } from "./topics.js";
 
-/** The longest wait between rounds, before jitter, in milliseconds. The wait starts at 100 ms and doubles while nothing is new. */
+/**
+ * The maximum delay between polling rounds, before jitter. The delay starts at 100 ms and doubles for as long as
+ * nothing new arrives.
+ */
 const IDLE_DELAY_MS_MAX = 2_000;
-/** How long one attempt polls, in milliseconds. Each attempt checks once whether streams get through again. */
+/** The duration of one polling attempt. Each attempt checks once whether streaming works again. */
 const ATTEMPT_MS = 5 * 60_000;
-/** Milliseconds that one query may take. A full page is large, and a buffering proxy receives all of it first. */
+/**
+ * The timeout for one polling query. It is generous because a full page is large, and a buffering proxy downloads all
+ * of it before forwarding any.
+ */
 const QUERY_TIMEOUT_MS = 60_000;
-/** The most bytes that a topic takes in a request, or that an envelope's metadata takes in a response. */
+/** An upper bound on the encoded size of a topic in a request, or of an envelope's metadata in a response. */
 const ENTRY_BYTES_MAX = 256;
 
-/** One attempt at polling. */
+/** Reads the subscribed topics with repeated queries, for the duration of one `Attempt`. */
 export class Poller {
   readonly #attempt: Attempt;
-  /** The id of the backend's order of messages (the *Router instance*) in the last response. A restore of the backend changes it. */
+  /**
+   * The Router instance reported in the last response. It identifies the backend's current message ordering, and
+   * changes when the backend is restored.
+   */
   #instance: string | undefined;
-  /** The size of the last response. */
+  /** The size of the last response, in bytes. */
   #bytes = 0;
 
   constructor(attempt: Attempt) {
@@ -48,7 +57,9 @@ export class Poller {
     }
   }
 
-  /** Reads every topic up to its head. Returns whether a query found anything. */
+  /**
+   * Reads every topic up to its head. Returns whether the paged query found new envelopes; key packages do not count.
+   */
   async #round(): Promise<boolean> {
     const attempt = this.#attempt;
     const { interest, limits } = attempt;
@@ -61,11 +72,12 @@ export class Poller {
     for await (const page of new Query(cursors, limits, {}, ask).pages()) {
       hasNewEnvelopes = true;
       attempt.deliver(page, this.#bytes);
-      // A removed topic may have any number of pages left. The next round leaves it out.
+      // End the round early if a topic has been removed, because it could have any number of pages left. The next round
+      // omits it.
       if (page.some(({ meta }) => !interest.isLive(meta.topic))) return true;
     }
 
-    // Query refuses key package topics (API-243), so polling sees only the newest key package of each.
+    // The Query RPC rejects key package topics (API-243), so polling sees only the newest key package on each.
     const keyPackages = all.map(({ topic }) => topic).filter(isKeyPackageTopic);
     const fitting = Math.floor(limits.maxResponseBytes / (limits.maxEnvelopeBytes + ENTRY_BYTES_MAX));
     const count = Math.min(limits.maxNewestFullTopics, fitting);
@@ -88,7 +100,8 @@ export class Poller {
     const options = { signal, timeoutMs: QUERY_TIMEOUT_MS };
     const { message, routerInstance } = await connection.unary(rpc.path, rpc.encode(request), options);
     const result = rpc.decode(message);
-    // A stream breaks when the backend is restored. Polling has only this header to notice it, and a proxy may strip it.
+    // Restoring the backend breaks a stream, but polling can detect a restore only from the Router instance header.
+    // Confirm again if the header has changed or a proxy has stripped it.
     if (routerInstance === undefined || routerInstance !== this.#instance) await this.#attempt.confirm();
     this.#instance = routerInstance;
     this.#bytes = message.length;

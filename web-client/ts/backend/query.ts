@@ -1,14 +1,16 @@
-/** The backend answers a query one page at a time. This fetches the pages as the caller iterates (Backend API contract, section 4). */
+/**
+ * Pagination for backend queries: fetches each page lazily as the caller iterates (Backend API contract, section 4).
+ */
 import { ConclaveError } from "../rules/errors.js";
 import { CallFailure } from "./transport/status.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { groups } from "./calls.js";
 import type { Limits, StoredEnvelope, Topic } from "./types.js";
 
-/** The most bytes that a topic and its cursor take in a request. */
+/** An upper bound on the encoded size of a topic and its cursor in a request. */
 const QUERY_BYTES_MAX = 64;
 
-/** How to query. */
+/** Options for `Backend.query`. */
 export interface QueryOptions {
   /** The maximum total number of envelopes. Unlimited by default. */
   readonly limit?: number;
@@ -24,8 +26,8 @@ export type AskPage = (
 ) => Promise<{ envelopes: readonly StoredEnvelope[]; hasMore: boolean }>;
 
 /**
- * The stored envelopes of topics, in order within each topic. Nothing is fetched until you iterate, and each iteration
- * starts over.
+ * An async iterable over the envelopes stored on a set of topics, in order within each topic. Nothing is fetched until
+ * you iterate, and each iteration starts from the beginning.
  *
  * @example
  * ```ts
@@ -74,7 +76,8 @@ export class Query implements AsyncIterable<StoredEnvelope> {
             limit,
           );
         } catch (thrown) {
-          // The response was too large. Asking for a smaller page is allowed, because it is a different request.
+          // `out-of-range` means that the response was too large. Retrying with a smaller page is allowed, because that
+          // is a different request.
           const code = thrown instanceof CallFailure ? thrown.end.code : thrown instanceof ConclaveError && thrown.code;
           if (code !== "out-of-range" || limit === 1) throw thrown;
           pageSize = Math.floor(limit / 2);

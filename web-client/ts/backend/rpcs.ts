@@ -1,4 +1,7 @@
-/** Several parts of the client call the same RPCs of the Backend API. This lists them, each with the conversion of its response. */
+/**
+ * The Backend API's unary RPCs, each paired with the conversion of its response. They are defined here because several
+ * parts of the client call them.
+ */
 import { ConfigurationService, IdentityService, PublishService, QueryService } from "./transport/protobuf.js";
 import { fieldsOf } from "./transport/wire.js";
 import { rpcOf } from "./calls.js";

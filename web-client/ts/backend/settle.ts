@@ -1,21 +1,21 @@
 /**
- * When the answer to a publish is lost, the caller does not know whether its envelopes were stored. This reads their topics to find
- * out (API-224, API-290).
+ * Determines whether envelopes were stored when the response to their publish was lost, by reading their topics
+ * (API-224, API-290).
  */
 import { hexOf } from "../rules/util/hex.js";
 import { encodeEnvelope } from "./envelopes.js";
 import { isKeyPackageTopic, isSignedGroupTopic, topics } from "./topics.js";
 import type { Envelope, Settlement, StoredEnvelope, Topic } from "./types.js";
 
-/** The reads that `settle` needs. */
+/** The backend read operations that `settle` needs. */
 export interface Reads {
-  /** Every envelope of topics after a sequence id. */
+  /** Yields every envelope on the given topics, starting after a sequence id chosen by the implementation. */
   query(topics: readonly Topic[]): AsyncIterable<StoredEnvelope>;
-  /** The newest envelope of each topic. */
+  /** Returns the newest envelope of each topic. */
   newest(topics: readonly Topic[]): Promise<ReadonlyMap<Topic, StoredEnvelope>>;
 }
 
-/** Returns the outcome for each envelope, in order. */
+/** Looks for each envelope on its topic, and returns whether it was stored, in the same order as `envelopes`. */
 export async function settle(envelopes: readonly Envelope[], reads: Reads): Promise<Settlement[]> {
   const wanted = envelopes.map((envelope) => ({ topic: topics.of(envelope), bytes: keyOf(envelope) }));
   const named = [...new Set(wanted.flatMap(({ topic }) => topic ?? []))];
@@ -34,8 +34,8 @@ export async function settle(envelopes: readonly Envelope[], reads: Reads): Prom
 }
 
 /**
- * Returns a key for comparing envelopes. Re-encodes the envelope, because the backend's encoding may differ. Returns
- * `undefined` if it has parts that this release does not know.
+ * Returns a key for comparing envelopes, or `undefined` if the envelope contains something that this release does not
+ * recognise. The envelope is re-encoded locally, because the backend's encoding may differ.
  */
 function keyOf(envelope: Envelope): string | undefined {
   try {
@@ -43,7 +43,7 @@ function keyOf(envelope: Envelope): string | undefined {
     const isDropped = envelope.kind === "group-message" && !isSignedGroupTopic(topics.of(envelope) ?? "");
     return hexOf(encodeEnvelope(isDropped ? { ...envelope, signature: new Uint8Array() } : envelope));
   } catch {
-    // Expected: the error of `encodeEnvelope` for a part that it does not know.
+    // Expected: `encodeEnvelope` throws if the envelope contains something that it does not recognise.
     return undefined;
   }
 }

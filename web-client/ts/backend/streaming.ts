@@ -1,9 +1,9 @@
 /**
- * A subscriber wants new envelopes at once, so `TopicReader` prefers a stream to polling. This reads one stream until it ends (Backend API,
- * section 5). Start at `readStream`.
+ * Reads one subscription stream until it ends (Backend API, section 5). `TopicReader` prefers streaming to polling
+ * because it delivers new envelopes immediately. Start at `readStream`.
  *
- * There are two kinds. Subscribe runs over a WebSocket, and *updates* change its topics while it is open. SubscribeStatic runs over a
- * response body, and must be opened again for a new topic.
+ * There are two kinds of stream. Subscribe runs over a WebSocket, and its topics can be changed by *updates* while it
+ * is open. SubscribeStatic runs over an HTTP response body, and must be reopened to add a topic.
  */
 import { type CatchupTarget, SubscriptionService } from "./transport/protobuf.js";
 import { CallFailure, localEnd } from "./transport/status.js";
@@ -16,31 +16,43 @@ import { decode, encode, pathOf } from "./transport/wire.js";
 
 const { subscribe, subscribeStatic } = SubscriptionService.method;
 export const SUBSCRIBE = pathOf(subscribe);
-/** A stream is given up after this many missing keepalives. */
+/** The number of missed keepalives after which a stream is considered dead. */
 const KEEPALIVES_MISSED_MAX = 3;
-/** Milliseconds to wait for the first frame of a body. A proxy that buffers whole responses never sends it. */
+/**
+ * The timeout for the first frame of a streaming HTTP response. Behind a proxy that buffers whole responses, that frame
+ * never arrives.
+ */
 const BODY_START_MS = 5_000;
 
-/** Milliseconds of silence allowed until a socket's first update is answered. A proxy may pass on only the server's messages. */
+/**
+ * The maximum silence allowed on a WebSocket until its first update is acknowledged. This detects proxies that forward
+ * only the server's messages.
+ */
 const FIRST_ANSWER_MS = 20_000;
 
 /** A stream's transport: a WebSocket or a response body. */
 export type StreamKind = "socket" | "body";
 
-/** `through` is the newest sequence id of a topic when the stream registered it. A reader that reaches it has caught up. */
+/**
+ * Converts a protobuf `CatchupTarget`. `through` is the topic's newest sequence id when the stream registered it, so a
+ * reader that reaches it has caught up.
+ */
 const targetOf = ({ topic, throughSequenceId }: CatchupTarget) => ({
   topic: topicOf(topic),
   through: throughSequenceId,
 });
 
-/** The kinds of stream that may get through and can carry all topics, best first. */
+/** Returns the kinds of stream that might work on this network and can carry all the subscribed topics, best first. */
 export function usableStreams({ connection, interest, limits }: Attempt): StreamKind[] {
   if (interest.size > limits.maxStreamTopics) return [];
   if (interest.size > limits.maxStaticTopics) return connection.isDuplexBlocked ? [] : ["socket"];
   return connection.canDuplex ? ["socket", "body"] : ["body"];
 }
 
-/** Whether a stream gets through now. Opens each usable kind in turn and waits for its first frame. */
+/**
+ * Returns whether streaming currently works, by opening each usable kind of stream in turn and waiting for its first
+ * frame.
+ */
 export async function canStream(attempt: Attempt): Promise<boolean> {
   for (const kind of usableStreams(attempt)) {
     if (attempt.signal.aborted) break;
@@ -58,7 +70,7 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
   const isSocket = kind === "socket";
   if (isSocket) interest.begin();
   const stream = open(attempt, kind, isSocket ? [] : interest.registerAll());
-  // A body's topics are fixed by its request.
+  // The topics of an HTTP stream are fixed by its request, so adding a topic requires a restart.
   const restartIfUnread = (): void => {
     if (interest.hasUnread) attempt.restart();
   };
@@ -111,7 +123,10 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
   }
 }
 
-/** Opens a stream that closes with the attempt. Only a body uses `topics`; a socket learns its topics from updates. */
+/**
+ * Opens a stream that is closed when the attempt ends. `topics` is used only for an HTTP stream; a WebSocket receives
+ * its topics through updates.
+ */
 function open(
   { connection, signal }: Attempt,
   kind: StreamKind,
@@ -126,7 +141,10 @@ function open(
   return stream;
 }
 
-/** Returns a function that schedules an update with all changes to the topics, within the deployment's rate (API-258). */
+/**
+ * Returns a function that schedules one update containing all pending topic changes, throttled to the deployment's rate
+ * limit (API-258).
+ */
 function updateSender(attempt: Attempt, stream: Stream): () => void {
   const { interest, limits, signal } = attempt;
   let sent = 0;
@@ -144,7 +162,7 @@ function updateSender(attempt: Attempt, stream: Stream): () => void {
   return () => {
     if (isScheduled) return;
     isScheduled = true;
-    // Avoid a timer where the rate allows it: hidden pages run timers late.
+    // Use a microtask while the burst limit allows it, because browsers throttle timers in hidden pages.
     if (sent < limits.maxUpdateBurst / 2) queueMicrotask(send);
     else startTimer(send, Math.ceil(1_000 / limits.maxUpdateFramesPerSecond));
   };

@@ -1,6 +1,6 @@
 /**
- * `TopicReader` pushes envelopes, but a caller of `Backend` wants to read them at its own pace. This is the async iterator between
- * them, with a bounded queue (Backend API, section 5).
+ * An async iterator with a bounded queue, which lets a caller of `Backend` consume at its own pace the envelopes that
+ * `TopicReader` pushes (Backend API, section 5).
  */
 import { ConclaveError } from "../rules/errors.js";
 import type { Connection } from "./transport/connection.js";
@@ -13,32 +13,44 @@ import { type Consumer, type Received, TopicReader } from "./topic_reader.js";
 import { parseTopics } from "./topics.js";
 import type { Limits, StoredEnvelope, Topic, TopicInput, Topics } from "./types.js";
 
-/** The maximum number of queued envelopes. At either limit, reading pauses until the reader consumes some. */
+/**
+ * The maximum number of queued envelopes. When this limit or `WAITING_BYTES_MAX` is reached, network reads pause until
+ * the caller consumes some envelopes.
+ */
 const WAITING_MAX = 4_096;
-/** The maximum size of the queued messages, as received. The last message may exceed it. */
+/**
+ * The maximum total wire size of the queued response messages. The last message received may push the total over this
+ * limit.
+ */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
 
-/** How to subscribe. */
+/** Options for `Backend.subscribe`. */
 export interface SubscribeOptions {
-  /** Ends the subscription. */
+  /** Ends the subscription when aborted. */
   readonly signal?: AbortSignal;
-  /** Called with each failure that the subscription retries, and the milliseconds until it does. Use it to log or to give up. */
+  /**
+   * Called for each failure that the subscription will retry, with the delay in milliseconds until the retry. Use it to
+   * log failures or to give up.
+   */
   readonly onRetry?: (error: ConclaveError, delayMs: number) => void;
 }
 
-/** An envelope that the reader has not taken yet. */
+/** A queued envelope that the caller has not consumed yet. */
 interface Waiting extends Received {
-  /** The size of the message it came in, if it was the last in that message. Otherwise 0. */
+  /**
+   * The size of the response message that carried this envelope, if the envelope was the last in that message, and
+   * otherwise 0.
+   */
   readonly bytes: number;
 }
 
 /**
- * An endless stream of the envelopes of topics: first the stored ones, then new ones. Each envelope arrives once, in
- * order within its topic, also across reconnects. A subscription has one reader.
+ * An endless stream of the envelopes on a set of topics: first the stored ones, then new ones. Each envelope arrives
+ * once, in order within its topic, even across reconnects. A subscription supports a single reader.
  *
- * It fails, with a {@link ConclaveError}, only if the deployment itself rejects it. Every other failure is retried and
- * reported to `onRetry`. If the network blocks streams, it polls, and then sees only the newest key package of each
- * topic.
+ * It fails with a {@link ConclaveError} only if the deployment itself rejects it. Every other failure is retried and
+ * reported to `onRetry`. If the network blocks streams, it falls back to polling, and then sees only the newest key
+ * package on each topic.
  *
  * @example
  * ```ts
@@ -58,7 +70,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
   #failure: ConclaveError | undefined;
   /** Callbacks that wake the waiting `next` calls. */
   #readers: (() => void)[] = [];
-  /** Wakes the topic reader when it waits for room. */
+  /** Wakes the `TopicReader` when it is waiting for space in the queue. */
   #onRoom: (() => void) | undefined;
   #caughtUp: (() => void)[] = [];
 
@@ -81,7 +93,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
       prepare: () => limits,
       room: () => this.#room(),
       receive: (envelopes, bytes) => this.#enqueue(envelopes, bytes),
-      // In a microtask, so that a callback that throws cannot stop the retries.
+      // Call `onRetry` in a microtask, so that an exception from it cannot stop the retries.
       retrying: (end, _, delayMs) =>
         queueMicrotask(() => onRetry?.(backendError("Subscribe", new CallFailure(end)), delayMs)),
       refused: (end) => {
@@ -203,7 +215,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
     this.#settleCaughtUp();
   }
 
-  /** Wakes all waiting `next` calls. Those that find no envelope wait again. */
+  /** Wakes all pending `next` calls. Any that find the queue empty go back to waiting. */
   #wakeReaders(): void {
     for (const wake of this.#readers.splice(0)) wake();
   }

@@ -1,8 +1,9 @@
 /**
- * Connections break, and some networks block WebSockets or all streams, but a subscriber must get every envelope once. This follows a
- * changing set of topics with no gap and no repeat. It tries a WebSocket, then a streaming response, then polling (docs/decisions/0015).
+ * Follows a changing set of topics without gaps or duplicates, even though connections break and some networks block
+ * WebSockets or all streams. It tries a WebSocket first, then a streaming HTTP response, and finally polling
+ * (docs/decisions/0015).
  *
- * `Subscription` and the endpoint's `Feed` are both built on it. Start reading at `#run`.
+ * `Subscription` and the endpoint's `Feed` are both built on it. Start at `#run`.
  */
 import { sleep } from "../time/timer.js";
 import type { Connection } from "./transport/connection.js";
@@ -16,45 +17,60 @@ import { Poller } from "./polling.js";
 import { canStream, readStream, usableStreams } from "./streaming.js";
 import type { Limits, StoredEnvelope } from "./types.js";
 
-/** WebSockets are given up after this many in a row began, but failed before they had answered anything. */
+/**
+ * The number of consecutive WebSockets that may connect and then fail without acknowledging any client message before
+ * WebSockets are avoided.
+ */
 const MUTE_SOCKETS_MAX = 2;
 
-/** A new envelope, and the registration of its topic when it arrived. */
+/** A newly received envelope, with the registration that its topic had when it arrived. */
 export interface Received {
   readonly stored: StoredEnvelope;
   readonly registration: Registration;
 }
 
-/** The user of a {@link TopicReader}. If `prepare` or `verify` throws, the attempt has failed. */
+/**
+ * The callbacks through which a {@link TopicReader} delivers envelopes and reports its progress. If `prepare` or
+ * `verify` throws, the attempt fails.
+ */
 export interface Consumer {
-  /** Runs before each attempt, even with no topics. Returns the deployment's limits. */
+  /** Called before each attempt, even if there are no topics. Returns the deployment's limits. */
   prepare(signal: AbortSignal): Limits | Promise<Limits>;
   /**
-   * Runs after the deployment has answered and before its envelopes are accepted. It may call `restart` to discard them.
-   * `routerInstance` is set if the stream has named it. It is the id of the backend's order of messages, which a restore changes.
+   * Called after the deployment has responded and before its envelopes are accepted. It may call `restart` to discard
+   * them. `routerInstance`, if the stream reported it, identifies the backend's current message ordering, and changes
+   * when the backend is restored.
    */
   verify?(signal: AbortSignal, routerInstance: string | undefined): Promise<void>;
-  /** An attempt has reached the deployment. */
+  /** Called when an attempt has reached the deployment. */
   connected?(): void;
-  /** Resolves when there is room for more envelopes. */
+  /** Applies backpressure: resolves when the consumer can accept more envelopes. */
   room?(): Promise<void>;
-  /** Takes the new envelopes of a message of `bytes` bytes. There are none if only targets have changed. */
+  /**
+   * Called with the new envelopes from one response message, whose size is `bytes`. The list is empty if only the
+   * catch-up targets have changed.
+   */
   receive(envelopes: readonly Received[], bytes: number): void;
-  /** `failures` attempts in a row have failed. The next starts in `delayMs`. */
+  /** Called after a failed attempt, with the number of consecutive failures and the delay until the next attempt. */
   retrying(end: End, failures: number, delayMs: number): void;
-  /** The deployment rejected the subscription. The reader has stopped. */
+  /** Called when the deployment has rejected the subscription and the reader has stopped. */
   refused(end: End): void;
 }
 
-/** How far one attempt got. */
+/** The progress made by one attempt to read the topics. */
 interface Progress {
   connectedAt: number | undefined;
   hasNewEnvelopes: boolean;
-  /** Whether the deployment has answered a message of the client, so that the socket works in both directions. */
+  /**
+   * Whether the deployment has responded to a client message, which proves that the socket works in both directions.
+   */
   wasAnswered: boolean;
 }
 
-/** Reads the topics of an {@link Interest} until a signal aborts or the deployment refuses. */
+/**
+ * Reads the topics in an {@link Interest}, reconnecting as needed, until the signal aborts or the deployment rejects
+ * the subscription.
+ */
 export class TopicReader {
   readonly #connection: Connection;
   readonly #interest: Interest;
@@ -62,7 +78,7 @@ export class TopicReader {
   #abortAttempt = new AbortController();
   #attempt: Attempt | undefined;
   #shouldPoll = false;
-  /** How many WebSockets in a row began, but failed before they had answered anything. */
+  /** The number of consecutive WebSockets that connected but failed without acknowledging any client message. */
   #muteSockets = 0;
 
   constructor(connection: Connection, interest: Interest, consumer: Consumer, signal: AbortSignal) {
@@ -73,19 +89,23 @@ export class TopicReader {
     void this.#run(signal);
   }
 
-  /** Call this after adding topics to the interest or removing some. */
+  /**
+   * Applies topic changes to the current attempt. Call it after adding topics to or removing topics from the
+   * `Interest`.
+   */
   topicsChanged(): void {
     this.#attempt?.onChange?.();
   }
 
-  /** Drops the current attempt and starts another at once. */
+  /** Aborts the current attempt and starts another immediately. */
   restart(): void {
     this.#abortAttempt.abort();
   }
 
   async #run(signal: AbortSignal): Promise<void> {
     let failures = 0;
-    // A server may accept every stream and end it at once. Such attempts must back off too.
+    // Counts attempts that connect but fail soon afterwards. These must back off too, because a server may accept every
+    // stream and end it immediately.
     let briefAttempts = 0;
     while (!signal.aborted) {
       const progress: Progress = { connectedAt: undefined, hasNewEnvelopes: false, wasAnswered: false };
@@ -94,7 +114,8 @@ export class TopicReader {
       const { connectedAt, hasNewEnvelopes } = progress;
       if (hasNewEnvelopes || Date.now() - (connectedAt ?? Infinity) >= LONGEST_DELAY_MS) failures = briefAttempts = 0;
       if (end === undefined || signal.aborted) continue;
-      // A token that was accepted may have expired since. The next attempt renews it, or is refused.
+      // A token that was accepted at connection time may have expired since, so retry. The next attempt either renews
+      // the token or is rejected.
       const hasExpired = connectedAt !== undefined && end.code === "unauthenticated";
       if (isRefusal(end) && !hasExpired) return this.#consumer.refused(end);
       failures = connectedAt === undefined ? failures + 1 : (briefAttempts += 1);
@@ -104,7 +125,10 @@ export class TopicReader {
     }
   }
 
-  /** Returns how the attempt failed, or `undefined` if the next should start at once. */
+  /**
+   * Runs one attempt. Returns the status that it failed with, or `undefined` if the next attempt should start
+   * immediately.
+   */
   async #attemptOnce(progress: Progress): Promise<End | undefined> {
     const abort = (this.#abortAttempt = new AbortController());
     try {
@@ -122,7 +146,10 @@ export class TopicReader {
     }
   }
 
-  /** Reads with the best remaining transport. If it does not get through, the next attempt uses another. */
+  /**
+   * Reads the topics using the best transport still available. If that transport fails to connect, the next attempt
+   * uses a different one.
+   */
   async #read(attempt: Attempt, progress: Progress): Promise<void> {
     if (this.#interest.size === 0) {
       attempt.onChange = attempt.restart;
@@ -137,7 +164,8 @@ export class TopicReader {
       const { isFromServer, code } = unexpectedEnd(thrown);
       if (attempt.signal.aborted || (isFromServer && code !== "internal" && code !== "deadline-exceeded")) throw thrown;
       if (progress.connectedAt === undefined) {
-        // Poll after the last kind of stream has failed. If polling fails too, nothing gets through: start over.
+        // Fall back to polling once the last kind of stream has failed. If polling fails too, the deployment is
+        // unreachable, so start again with streams.
         this.#shouldPoll = kind !== undefined && fallback === undefined;
       } else if (kind === "socket" && !progress.wasAnswered && (this.#muteSockets += 1) >= MUTE_SOCKETS_MAX) {
         this.#connection.avoidSockets();
@@ -146,7 +174,10 @@ export class TopicReader {
     }
   }
 
-  /** Streams may have failed only because the deployment was down. So they are tried again once polling has reached it. */
+  /**
+   * Switches from polling back to streaming if a stream can be opened. Called once polling has reached the deployment,
+   * because streams may have failed only because the deployment was down.
+   */
   async #stopPollingIfPossible(attempt: Attempt): Promise<void> {
     if (!(await canStream(attempt)) || attempt.signal.aborted) return;
     this.#shouldPoll = false;

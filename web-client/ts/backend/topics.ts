@@ -1,6 +1,6 @@
 /**
- * The backend stores each envelope in an ordered list, its *topic*, and a reader must name the topics that it wants. This builds and checks
- * those names. A name is one kind byte and an identifier, such as a group's id (TOPIC-001).
+ * Builds and validates topic names. A *topic* is an ordered list of envelopes at the backend, and its name is one kind
+ * byte followed by an identifier, such as a group id (TOPIC-001).
  */
 import { ConclaveError } from "../rules/errors.js";
 import { bytesOfHex, hexOf } from "../rules/util/hex.js";
@@ -9,28 +9,31 @@ import { PlaintextCommitLogEntrySchema } from "./transport/protobuf.js";
 import { decode } from "./transport/wire.js";
 import type { Envelope, Topic, TopicInput, Topics } from "./types.js";
 
-/** The identifier's possible lengths, indexed by kind byte. */
+/** The valid lengths of a topic's identifier, indexed by the topic's kind byte. */
 const IDENTIFIER_BYTES = [[16, 32], [32], [32], [32], [16, 32]];
-/** A group id or commit log id of this length is a key, which signs every envelope of its topic. */
+/**
+ * The length of a group id or commit log id that is also a public key. Every envelope on such a topic must be signed
+ * with the matching private key.
+ */
 const SIGNING_KEY_BYTES = 32;
-/** The kind byte of key packages, which can not be queried in pages (API-243). */
+/** The kind byte of key package topics, which do not support paged queries (API-243). */
 const KEY_PACKAGE_KIND = 3;
-/** The greatest sequence id a cursor may name (API-286). */
+/** The largest sequence id allowed in a cursor (API-286). */
 const SEQUENCE_ID_MAX = 2n ** 63n - 1n;
 
 /** Builds topics from identifiers, given as bytes or as hexadecimal text. */
 export const topics = {
-  /** The messages of a group, by its id of 16 or 32 bytes. */
+  /** Returns the topic for a group's messages, given the group's 16-byte or 32-byte id. */
   groupMessages: (groupId: TopicInput): Topic => topicOf(0, groupId),
-  /** The Welcomes to an installation, by its 32-byte key. */
+  /** Returns the topic for the Welcome messages sent to an installation, given its 32-byte key. */
   welcomes: (installationKey: TopicInput): Topic => topicOf(1, installationKey),
-  /** The identity updates of an inbox, by its 32-byte id. */
+  /** Returns the topic for an inbox's identity updates, given the inbox's 32-byte id. */
   identityUpdates: (inboxId: TopicInput): Topic => topicOf(2, inboxId),
-  /** The key packages of an installation, by its 32-byte key. */
+  /** Returns the topic for an installation's key packages, given its 32-byte key. */
   keyPackages: (installationKey: TopicInput): Topic => topicOf(3, installationKey),
-  /** The commit log of a group, by the group's 16-byte id, or by the 32-byte id of its sealed log. */
+  /** Returns the topic for a group's commit log, given the group's 16-byte id or the 32-byte id of its sealed log. */
   commitLog: (id: TopicInput): Topic => topicOf(4, id),
-  /** The bytes of a topic. */
+  /** Returns the binary form of a topic. */
   bytes: (topic: Topic): Uint8Array => bytesOfHex(parseTopic(topic)),
   /**
    * Returns the topic that an envelope will be stored on, or `undefined` if the envelope is malformed and would be
@@ -44,7 +47,7 @@ function topicOf(kind: number, identifier: TopicInput): Topic {
 }
 
 /**
- * Normalizes a topic to lowercase hexadecimal text.
+ * Normalises a topic to lowercase hexadecimal text.
  *
  * @throws {@link ConclaveError} `invalid-argument` if the input is not a topic.
  */
@@ -55,13 +58,14 @@ export function parseTopic(input: TopicInput): Topic {
   throw new ConclaveError("invalid-argument", `"${topic}" is not a topic: make one by the functions of \`topics\``);
 }
 
-/** Whether the input is a single topic, not a cursor or a collection. */
+/** Returns whether the input is a single topic, rather than a cursor or a collection. */
 export function isTopicInput(input: unknown): input is TopicInput {
   return typeof input === "string" || isBytes(input);
 }
 
 /**
- * Returns each topic's cursor. A repeated topic gets its lowest cursor (API-242).
+ * Parses one or more topics or cursors into a map from topic to sequence id. A topic that appears more than once gets
+ * its lowest cursor (API-242).
  *
  * @throws {@link ConclaveError} `invalid-argument`
  */
@@ -86,12 +90,14 @@ export function parseTopics(input: Topics): Map<Topic, bigint> {
   return cursors;
 }
 
-/** Whether a topic holds key packages. */
+/** Returns whether a topic holds key packages. */
 export function isKeyPackageTopic(topic: Topic): boolean {
   return topic.startsWith(`0${KEY_PACKAGE_KIND}`);
 }
 
-/** Whether a topic holds the messages of a group with a 32-byte id. */
+/**
+ * Returns whether a topic holds the messages of a group with a 32-byte id, which is the key that they are signed with.
+ */
 export function isSignedGroupTopic(topic: Topic): boolean {
   return topic.startsWith("00") && topic.length === 2 + 2 * SIGNING_KEY_BYTES;
 }
@@ -116,7 +122,7 @@ function topicOfEnvelope(envelope: Envelope): Topic | undefined {
         return envelope.commitLogId.length === SIGNING_KEY_BYTES ? topics.commitLog(envelope.commitLogId) : undefined;
     }
   } catch {
-    // Expected: the error of a parser for a malformed envelope, which has no topic.
+    // Expected: a parse error for a malformed envelope, which has no topic.
     return undefined;
   }
 }
@@ -127,7 +133,7 @@ function groupOfMessage(message: Uint8Array): Uint8Array {
   return vectorAt(message, versionAndFormat).content;
 }
 
-/** The signature key of the leaf node of a KeyPackage (RFC 9420, sections 7.2 and 10). */
+/** Reads the signature key from a KeyPackage's leaf node (RFC 9420, sections 7.2 and 10). */
 function signatureKeyOf(keyPackage: Uint8Array): Uint8Array {
   const versionAndSuite = 4;
   const initKey = vectorAt(keyPackage, versionAndSuite);
@@ -135,7 +141,9 @@ function signatureKeyOf(keyPackage: Uint8Array): Uint8Array {
   return vectorAt(keyPackage, encryptionKey.end).content;
 }
 
-/** A variable-length vector (RFC 9420, section 2.1.2). */
+/**
+ * Reads the variable-length vector at offset `at`, and returns its content and end offset (RFC 9420, section 2.1.2).
+ */
 function vectorAt(bytes: Uint8Array, at: number): { content: Uint8Array; end: number } {
   const first = bytes[at] ?? 0;
   const lengthBytes = 1 << (first >> 6);

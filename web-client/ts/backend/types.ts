@@ -1,12 +1,12 @@
 /** The backend's data types: envelopes, their metadata, and a deployment's configuration. */
 
 /**
- * A topic as hexadecimal text: one kind byte and an identifier. Build one with the functions of `topics`. Equal topics
- * are equal strings, so they work as `Map` keys.
+ * A topic as a hexadecimal string: one kind byte followed by an identifier. Build one with the functions in `topics`.
+ * Equal topics are equal strings, so they can be used as `Map` keys.
  */
 export type Topic = string;
 
-/** A topic as text or as bytes. */
+/** A topic, as a hexadecimal string or as bytes. */
 export type TopicInput = Topic | Uint8Array;
 
 /** A topic and the sequence id to read after. The default, 0, reads from the beginning. */
@@ -15,7 +15,7 @@ export interface TopicCursor {
   readonly after?: bigint;
 }
 
-/** Topics to read: one or several, each from its beginning or after a position. */
+/** One or more topics to read, each either from the beginning or after a given sequence id. */
 export type Topics = TopicInput | TopicCursor | Iterable<TopicInput | TopicCursor>;
 
 /** An MLS message to a group. */
@@ -26,16 +26,16 @@ export interface GroupMessage {
   readonly senderHmac?: Uint8Array;
   readonly shouldPush?: boolean;
   /**
-   * 64 bytes, which a group with a 32-byte id needs: an Ed25519 signature under that id. A group with a 16-byte id has
-   * none, and the backend drops it.
+   * A 64-byte Ed25519 signature, required if the group has a 32-byte id, which serves as the public key. Groups with a
+   * 16-byte id are unsigned, and the backend drops this field for them.
    */
   readonly signature?: Uint8Array;
 }
 
-/** A Welcome to an installation. */
+/** An MLS Welcome message addressed to an installation. */
 export interface Welcome {
   readonly kind: "welcome";
-  /** 32 bytes. */
+  /** The recipient installation's key (32 bytes). */
   readonly installationKey: Uint8Array;
   readonly data: Uint8Array;
   readonly hpkePublicKey?: Uint8Array;
@@ -46,7 +46,7 @@ export interface Welcome {
 /** A pointer to a Welcome that is stored elsewhere. */
 export interface WelcomePointer {
   readonly kind: "welcome-pointer";
-  /** 32 bytes. */
+  /** The recipient installation's key (32 bytes). */
   readonly installationKey: Uint8Array;
   readonly welcomePointer: Uint8Array;
   readonly hpkePublicKey?: Uint8Array;
@@ -60,16 +60,16 @@ export interface KeyPackage {
   readonly keyPackage: Uint8Array;
 }
 
-/** An update of an inbox's associations. */
+/** An update to an inbox's associations. */
 export interface IdentityUpdate {
   readonly kind: "identity-update";
-  /** 64 hexadecimal digits. */
+  /** The id of the inbox to update, as 64 hexadecimal digits. */
   readonly inboxId: string;
   readonly clientTimestampNs: bigint;
   readonly actions: readonly IdentityAction[];
 }
 
-/** An entry of the commit log of a group with a 16-byte id. */
+/** A plaintext commit log entry, for a group with a 16-byte id. */
 export interface CommitLogEntry {
   readonly kind: "commit-log-entry";
   /** A serialized PlaintextCommitLogEntry. */
@@ -77,42 +77,42 @@ export interface CommitLogEntry {
   readonly signature?: Ed25519Signature;
 }
 
-/** An encrypted entry of the commit log of a group with a 32-byte id. It never expires. */
+/** An encrypted commit log entry, for a group with a 32-byte id. It never expires. */
 export interface SealedCommitLogEntry {
   readonly kind: "sealed-commit-log-entry";
-  /** 32 bytes: the log's Ed25519 key, which is not the group's id. */
+  /** The commit log's Ed25519 public key (32 bytes), which is distinct from the group id. */
   readonly commitLogId: Uint8Array;
-  /** 12 bytes. */
+  /** The encryption nonce (12 bytes). */
   readonly nonce: Uint8Array;
-  /** At least 16 bytes. */
+  /** The encrypted entry (at least 16 bytes). */
   readonly ciphertext: Uint8Array;
-  /** 64 bytes: an Ed25519 signature under `commitLogId`. */
+  /** A 64-byte Ed25519 signature, verified with `commitLogId` as the public key. */
   readonly signature: Uint8Array;
 }
 
-/** A value to publish. Optional properties default to empty bytes, `false` or `"unspecified"`. */
+/** An envelope to publish. Optional properties default to empty bytes, `false` or `"unspecified"`. */
 export type Envelope =
   GroupMessage | Welcome | WelcomePointer | KeyPackage | IdentityUpdate | CommitLogEntry | SealedCommitLogEntry;
 
-/** How a Welcome is wrapped. Values that this release does not know appear as numbers. */
+/** The algorithm that wraps a Welcome. Values that this release does not recognise appear as numbers. */
 export type WelcomeWrapperAlgorithm =
   "unspecified" | "curve25519" | "xwing-mlkem-768-draft-6" | "symmetric-key" | number;
 
-/** How a pointer to a Welcome is wrapped. Values that this release does not know appear as numbers. */
+/** The algorithm that wraps a Welcome pointer. Values that this release does not recognise appear as numbers. */
 export type WelcomePointerWrapperAlgorithm = "unspecified" | "xwing-mlkem-768-draft-6" | number;
 
-/** The kind of an identifier. Values that this release does not know appear as numbers. */
+/** The kind of an identifier. Values that this release does not recognise appear as numbers. */
 export type IdentifierKind = "unspecified" | "ethereum" | "passkey" | "handle" | number;
 
-/** A signature by an Ed25519 key, and the key. */
+/** An Ed25519 signature together with the signer's public key. */
 export interface Ed25519Signature {
-  /** 64 bytes. */
+  /** The signature (64 bytes). */
   readonly bytes: Uint8Array;
-  /** 32 bytes. */
+  /** The signer's public key (32 bytes). */
   readonly publicKey: Uint8Array;
 }
 
-/** A signature of an identity action. */
+/** A signature that authorises an identity action. */
 export type Signature =
   | { readonly kind: "erc-191"; readonly bytes: Uint8Array }
   | {
@@ -166,19 +166,22 @@ export type IdentityAction =
       readonly relyingParty?: string;
     }
   | { readonly kind: "claim-handle"; readonly handle: string; readonly signature?: Signature }
-  /** An action that this release does not know. It can be read but not published. */
+  /** An action that this release does not recognise. It can be read but not published. */
   | { readonly kind: "unknown" };
 
 /** The metadata that the backend assigned to a stored envelope. */
 export interface EnvelopeMeta {
-  /** Greater than the id of every envelope that was visible when this envelope was published. */
+  /**
+   * The envelope's position in the backend's order. It is greater than the id of every envelope that was visible when
+   * this one was published.
+   */
   readonly sequenceId: bigint;
-  /** When it was stored, in nanoseconds since 1970. */
+  /** When the envelope was stored, in nanoseconds since the Unix epoch. */
   readonly serverNs: bigint;
   /** SHA-256 of the stored bytes, in hexadecimal. It may differ from the hash of your own encoding. */
   readonly messageHash: string;
   readonly topic: Topic;
-  /** When the envelope expires, in nanoseconds since 1970; 0 means never. */
+  /** When the envelope expires, in nanoseconds since the Unix epoch, or 0 if it never does. */
   readonly expiryNs: bigint;
   readonly isCommitOrProposal: boolean;
 }
@@ -186,17 +189,20 @@ export interface EnvelopeMeta {
 /** A stored envelope. */
 export interface StoredEnvelope {
   readonly meta: EnvelopeMeta;
-  /** `undefined` if only metadata was requested, or if this release does not know the envelope's kind. */
+  /** The envelope itself, or `undefined` if only metadata was requested or this release does not recognise its kind. */
   readonly envelope: Envelope | undefined;
 }
 
-/** Whether an envelope was stored by a publish with an unknown outcome. */
+/** The result of checking whether an envelope was stored, after a publish whose outcome was unknown. */
 export type Settlement =
-  /** It is stored. */
+  /** The envelope is stored. */
   | { readonly outcome: "stored"; readonly meta: EnvelopeMeta }
-  /** It is not stored, as of this read. */
+  /** The envelope had not been stored at the time of this check. */
   | { readonly outcome: "not-stored" }
-  /** The envelope is a key package but not the newest, so it cannot be looked up. Publish the same bytes again. */
+  /**
+   * The envelope is a key package and is not the newest one on its topic, so it cannot be looked up. Publish the same
+   * bytes again.
+   */
   | { readonly outcome: "unknown" };
 
 /** An identifier to look up. */
@@ -205,18 +211,18 @@ export interface Identifier {
   readonly kind: Exclude<IdentifierKind, "unspecified">;
 }
 
-/** A signature of a smart contract wallet to verify. */
+/** A smart contract wallet signature to verify. */
 export interface WalletSignature {
   /** A CAIP-10 account id. */
   readonly accountId: string;
   /** The block to verify at. Defaults to the latest. */
   readonly blockNumber?: bigint;
-  /** 32 bytes. */
+  /** The hash that was signed (32 bytes). */
   readonly hash: Uint8Array;
   readonly signature: Uint8Array;
 }
 
-/** Whether a wallet accepts a signature. */
+/** The result of verifying a smart contract wallet signature. */
 export interface WalletVerdict {
   readonly isValid: boolean;
   /** The block at which the signature was checked. */
@@ -224,7 +230,7 @@ export interface WalletVerdict {
   readonly error?: string;
 }
 
-/** How large requests may be (CONF-069). */
+/** The deployment's limits on request sizes and rates (CONF-069). */
 export interface Limits {
   readonly maxEnvelopeBytes: number;
   readonly maxRequestBytes: number;
@@ -253,7 +259,7 @@ export interface Configuration {
   /** The deployment's name. It never changes. */
   readonly identifier: string;
   readonly serverVersion: string;
-  /** The oldest client version that the deployment supports; empty means any. */
+  /** The oldest client version that the deployment supports, or an empty string if it supports all versions. */
   readonly minLibxmtpVersion: string;
   readonly auth: {
     readonly enabled: boolean;
@@ -268,9 +274,9 @@ export interface Configuration {
     readonly welcomeSeconds: number;
     readonly keyPackageSeconds: number;
   };
-  /** Limits that the deployment omits have their default values. */
+  /** The deployment's request limits. Any that it omits are filled in with their defaults. */
   readonly limits: Limits;
-  /** Advisory: the backend does not enforce it. */
+  /** Advisory MLS settings for clients. The backend does not enforce them. */
   readonly mls: {
     readonly maxGroupMembers: number;
     readonly maxInstallationsPerInbox: number;
@@ -278,7 +284,7 @@ export interface Configuration {
   };
   /** CAIP-2 ids of the chains on which wallet signatures are verified. */
   readonly smartContractWalletChains: readonly string[];
-  /** The attachment storage; `undefined` if the deployment has none. */
+  /** The attachment storage settings, or `undefined` if the deployment does not store attachments. */
   readonly attachments:
     | { readonly baseUrl: string; readonly maxUploadBytes: number; readonly retentionSeconds: number }
     | undefined;

@@ -1,10 +1,11 @@
 /**
- * An agent that waits for posts should cost nothing while none comes. `AgentObject` is the public base class that runs one in a
- * Cloudflare Durable Object. Start at `#answerWebhook` and `alarm`.
+ * `AgentObject` is the public base class for running an agent in a Cloudflare Durable Object, so that it costs nothing
+ * while it waits for posts. Start at `#answerWebhook` and `alarm`.
  *
- * The agent is normally asleep, which means that its endpoint is closed. When a post arrives, the deployment calls a webhook, which stores
- * the topic and sets the object's alarm. The alarm, or a call of the app, creates an `AwakeAgent`. That opens the endpoint, handles the
- * waiting work, and closes it when it is idle. One such period is an *opening*.
+ * The agent is normally asleep, meaning that its endpoint is closed. When a post arrives, the deployment calls a
+ * webhook, which records the topic and sets the object's alarm. The alarm, or a call from the app, creates an
+ * `AwakeAgent`, which opens the endpoint, handles the pending work, and closes the endpoint again once it is idle. Each
+ * such period of activity is called an *opening*.
  */
 import { DurableObject } from "cloudflare:workers";
 import { hasCode, invalidOptions } from "../rules/errors.js";
@@ -42,72 +43,81 @@ import { parsePushed, signedBody } from "./webhook.js";
 const IDENTITY_KEY = "conclave.identity";
 const SIGNING_KEY_BYTES = 32;
 
-/** The runtime ends an alarm's handler after 15 minutes. The next alarm takes over before that. */
+/**
+ * The longest that one alarm handler runs before the next alarm takes over. The runtime kills a handler after 15
+ * minutes.
+ */
 const ALARM_MS_MAX = 300_000;
 
 /** How often the alarm polls for due maintenance while the agent is open. */
 const POLL_MS = 10_000;
 
-/** How long an erase request waits for the user's running `onMessage` before it asks the caller to repeat the request. */
+/** How long an erase request waits for running `onMessage` calls for that user before telling the caller to retry. */
 const ERASE_WAIT_MS = 5_000;
 
-/** The time limit of `onErase`. Without one, a call that hangs would keep the agent open forever. */
+/** The timeout for `onErase`. Without it, a hung call would keep the agent open forever. */
 const ON_ERASE_MS_MAX = 20_000;
 
 const noTimerHandler = () => invalidOptions("a timer needs the method `onTimer`");
 
-/** What the object stores about itself at its first opening. */
+/** The object's own name and webhook key, persisted the first time it is used. */
 interface Identity {
-  /** The runtime does not always tell an object its name. */
+  /** The object's name, stored because the runtime does not always provide it. */
   readonly objectName: string;
-  /** Signs the deployment's webhooks. */
+  /** The key with which the deployment signs its webhooks to this object. */
   readonly signingKey: Uint8Array<ArrayBuffer>;
 }
 
 /**
- * The options of `Endpoint.open` that make sense in an object. Without `url` and `webhook`, the agent uses the backend in its own
- * Worker, and by default has the object's name.
+ * The subset of the `Endpoint.open` options that applies in a Durable Object. If `url` and `webhook` are omitted, the
+ * agent uses the backend in its own Worker, and its name defaults to the object's name.
  */
 export type AgentOptions = Omit<
   EndpointOptions,
   "name" | "store" | "storageName" | "share" | "worker" | "wasm" | "sleeps" | "readOnly"
 > & {
   /**
-   * The names of the agents that this one succeeds, after a loss, a restore, a stolen key or a full store. It gets a new key and a
-   * new store. A former store is deleted after 30 days, and a former name never opens again.
-   * Without this option, a changed `name` is an error.
+   * The names of the agents that this one replaces, after a lost, restored or full store or a stolen key. The successor
+   * gets a new key and a new store. A former agent's store is deleted after 30 days, and its name can never be opened
+   * again. Without this option, changing `name` is an error.
    */
   readonly formerly?: readonly string[];
   /**
-   * How many calls of `onMessage` and `onTimer` may run at once. The default is 1. Raise it if a handler waits for something
-   * slow, such as a language model. As in `serve`, each conversation keeps its order, and one user or agent never has more
-   * than one message in progress.
+   * The maximum number of concurrent `onMessage` and `onTimer` calls. The default is 1. Raise it if a handler waits for
+   * something slow, such as a language model. As with `serve`, each conversation's messages are handled in order, and
+   * no user or agent has more than one message in progress.
    *
-   * With a value above 1, other handlers can change the object's storage at every `await`. Messages that a reset has
-   * interrupted are retried one at a time.
+   * With a value above 1, other handlers can change the object's storage at every `await`. Messages that were
+   * interrupted by an object reset are retried one at a time.
    */
   readonly concurrency?: number;
 } & (
     | (DeploymentOptions & {
         readonly name: string;
-        /** The address at which your Worker passes requests to this object's `fetch`. The deployment's operator must allow its domain. */
+        /**
+         * The URL at which your Worker forwards requests to this object's `fetch`. The deployment's operator must allow
+         * its domain.
+         */
         readonly webhook: string | URL;
       })
     | { readonly name?: string; readonly url?: never; readonly backend?: never; readonly webhook?: never }
   );
 
 /**
- * An agent in a Durable Object with SQLite storage. It sleeps until the deployment's webhook tells it of a post. It registers
- * at its first use, or in {@link AgentObject.start}. The class owns the object's alarm, and the keys and tables whose names begin with `conclave`.
- * **Do not override `alarm`, or call the storage's `setAlarm` or `deleteAlarm`:** the agent could miss its wakes. Use {@link AgentObject.setTimer}.
+ * An agent that runs in a SQLite-backed Durable Object, and sleeps until the deployment's webhook notifies it of a
+ * post. It registers on first use, or in {@link AgentObject.start}. The class reserves the object's alarm, and all keys
+ * and tables whose names start with `conclave`. **Do not override `alarm`, or call the storage's `setAlarm` or
+ * `deleteAlarm`:** the agent could fail to wake up. Use {@link AgentObject.setTimer} instead.
  *
- * **Never restore the object's storage to an earlier time:** the agent could sign two posts for one position.
+ * **Never restore the object's storage to an earlier point in time:** the agent could sign two different posts for the
+ * same position.
  *
- * Its name is free until it registers. Under the Registry's policy `open`, another caller can take that name first, and write to your
- * users under it. So use the policy `token`, or reserve the name. If the object's storage is lost, or has gone back in
- * time, continue with a successor: a new name, and the old one in `formerly`.
+ * The agent's name is unclaimed until it registers. Under the Registry's `open` policy, someone else could claim the
+ * name first and use it to write to your users, so use the `token` policy or reserve the name. If the object's storage
+ * is lost or rolled back, continue with a successor: choose a new name, and list the old one in `formerly`.
  *
- * Call the `protected` methods from methods of your own, and check in your Worker who may call those.
+ * Call the `protected` methods from your own methods, and check in your Worker that the caller is authorised to use
+ * them.
  *
  * @example
  * ```ts
@@ -123,69 +133,76 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   readonly #lineage = new StoredLineage(this.ctx.storage);
   readonly #schedule = new Schedule(this.ctx.storage);
   readonly #timers = new Timers(this.ctx.storage);
-  /** `undefined` while the agent sleeps. */
+  /** The running agent, or `undefined` while it is asleep. */
   #awake: AwakeAgent | undefined;
-  /** The name in the latest opening's options, also if that opening has failed. */
+  /** The agent name used in the most recent attempt to open, even if that attempt failed. */
   #triedName: string | undefined;
-  /** Each opening replaces it with a log on the app's `logger`. */
+  /** The agent's log. Each time the agent opens, this is replaced with one that writes to the app's `logger`. */
   #log = createLog(undefined, this.ctx.id.name);
 
-  /** In a task of its own, so that an error in `onError` cannot stop the agent. */
+  /** Passes an error to `onError` asynchronously, so that an exception thrown by `onError` cannot stop the agent. */
   readonly #report = (error: unknown, ids?: LogFields): void =>
     void Promise.resolve().then(() => this.onError(error, ids));
 
-  /** @internal An app sees the constructor of `DurableObject`. */
+  /** @internal Apps see the `DurableObject` constructor instead. */
   constructor(ctx: unknown, env: Env) {
     super(ctx, env);
-    // An earlier instance's agent runs the code from before a save, and would miss this instance's webhooks and timers.
+    // After a hot reload, the previous instance's agent may still be open. Close it, because it runs stale code and
+    // would miss this instance's webhooks and timers.
     awakeAgents().get(this.ctx.id)?.giveWay();
   }
 
   /**
-   * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
-   * not in this Worker, or to set other options.
+   * Returns the agent's options. Called each time the agent wakes, with the name that was passed to `getByName`, or
+   * with the object's id if it has no name. Override it if the backend is not in this Worker, or to set other options.
    */
   protected options(objectName: string): AgentOptions | Promise<AgentOptions> {
     return { name: objectName };
   }
 
   /**
-   * Handles a certified message, and returns the reply, if there is one. It is called like the handler of `serve` in
+   * Handles a certified message and optionally returns a reply. It is called like the handler of `serve` in
    * `@conclave/client/app`: for one message at a time, unless `options` sets a higher `concurrency`.
    *
-   * A message gets at most one reply, which goes to the message's conversation. But it comes again if this method throws, or if the
-   * object is reset before the reply is stored. After three resets in this method it waits ten minutes, and then ever longer.
+   * Each message gets at most one reply, which is posted to the same conversation. However, the message is redelivered
+   * if this method throws, or if the object is reset before the reply is stored. After three resets during this method,
+   * redelivery is delayed by ten minutes, with exponential backoff after that.
    *
-   * A device's messages are dropped once the agent has learnt that it is retired or suspended, which takes up to a minute if the Registry answers.
-   * With `newDevices: "ask"`, those of a new device wait until it is accepted.
+   * Messages from a device are dropped once the agent learns that the device is retired or suspended, which takes up to
+   * a minute if the Registry is reachable. With `newDevices: "ask"`, messages from a new device are held until the
+   * device is accepted.
    *
-   * One call may take five minutes, which includes its wait for the slot that a running `onTimer` occupies.
-   * After this method has thrown, that sender's later messages in the conversation wait, and other senders are served.
+   * A call times out after five minutes, including any time spent waiting for a `concurrency` slot held by `onTimer`.
+   * After this method throws, the same sender's later messages in that conversation are held back, while other senders
+   * are still served.
    *
-   * If the reply cannot be sent, its error goes to `onError` once, and the message is acknowledged. If it is invalid but
-   * not empty, for example over 32 KiB, the sender gets a short apology instead.
+   * If the reply cannot be sent, the error is passed to `onError` once and the message is acknowledged. If the reply is
+   * invalid but not empty, for example because it exceeds 32 KiB, the sender receives a short apology instead.
    */
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 
   /**
-   * Handles a timer of {@link AgentObject.setTimer} that is due. The timer is deleted when this method returns, unless it was set again.
+   * Handles a timer set with {@link AgentObject.setTimer} when it falls due. The timer is deleted when this method
+   * returns, unless it has been set again.
    *
-   * Timers come one at a time, the earliest first. Each takes one of the `concurrency` slots, so by default it never runs
-   * at the same time as `onMessage`. But a timer can come before `onMessage` has got an earlier post.
-   * To decide about a conversation, await the context's `catchUp`, and read the history.
+   * Timers fire one at a time, earliest first. Each occupies one of the `concurrency` slots, so by default this method
+   * never runs concurrently with `onMessage`. However, a timer can fire before an earlier post has been delivered to
+   * `onMessage`. Before making a decision about a conversation, await the context's `catchUp` and then read the
+   * history.
    *
-   * A timer comes again if this method throws, takes more than a minute, or the object is reset in it: after ten seconds, and then ever
-   * later. After 15 attempts, in about a day, it is deleted. `onError` learns of each error and of that end.
+   * If this method throws, takes more than a minute, or is interrupted by an object reset, the timer is retried after
+   * ten seconds, with exponential backoff after that. It is deleted after 15 attempts (about a day). Each error, and
+   * the final deletion, is reported to `onError`.
    */
   protected onTimer?(name: string, context: TimerContext): void | Promise<void>;
 
   /**
-   * Deletes the app's own data about a user. `conclave operate erase-user` calls it after the agent has forgotten that
-   * user's direct conversations, and after any running `onMessage` for that user has ended or timed out. It takes no
-   * `concurrency` slot, so timers and the handlers for other users can run at the same time.
+   * Deletes the app's own data about a user. `conclave operate erase-user` calls it after the agent has deleted that
+   * user's direct conversations, and after any running `onMessage` call for that user has finished or timed out. It
+   * does not occupy a `concurrency` slot, so timers and handlers for other users can run concurrently.
    *
-   * **It must be safe to repeat,** and can be called for a user that the app has never seen. If it throws or takes more
-   * than 20 seconds, the command fails without reporting the user as erased.
+   * **It must be idempotent,** and may be called for a user that the app has never seen. If it throws or takes more
+   * than 20 seconds, the command fails and does not report the user as erased.
    *
    * @example
    * ```ts
@@ -197,38 +214,40 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   protected onErase?(user: UserAddress): void | Promise<void>;
 
   /**
-   * Calls `onTimer` at the time `at` or later, at least once, also after a reset or a deploy. It replaces a timer of the same name.
-   * A number is in milliseconds since the epoch. The agent sleeps meanwhile. A timer does not wake an agent that is at `rest`.
+   * Schedules a call to `onTimer` at or after `at`, replacing any timer with the same name. A numeric `at` is in
+   * milliseconds since the epoch. The timer fires at least once, even across resets and deploys, and the agent can
+   * sleep in the meantime. It does not wake an agent that has been paused with `rest`.
    *
-   * Timers belong to the object, like your own keys in its storage: a successor gets them, and erasing a user deletes none. The
-   * log shows the name of a timer that fails, so put no personal data into it.
+   * Timers belong to the object, like your own keys in its storage: a successor agent inherits them, and erasing a user
+   * does not delete any. The name of a failing timer is logged, so do not put personal data in it.
    *
-   * @throws `resource-exhausted` if the object has 1,000 other timers. `invalid-options` for an invalid time, a class without
-   * `onTimer`, or a name that is empty, has more than 256 characters or is not well-formed Unicode.
+   * @throws `resource-exhausted` if the object already has 1,000 other timers. `invalid-options` if the time is
+   *   invalid, the class has no `onTimer`, or the name is empty, longer than 256 characters or not well-formed Unicode.
    */
   protected async setTimer(name: string, at: number | Date): Promise<void> {
     if (this.onTimer === undefined) throw noTimerHandler();
     this.#timers.set(name, at);
     if (this.#awake?.isClosing === false) return this.#awake.timerSet();
-    // The alarm opens no agent without an identity.
+    // The alarm handler does not open the agent unless an identity is stored.
     if (this.#identity() === undefined) this.#createIdentity();
     await this.#schedule.timerSet(Number(at));
   }
 
   /**
-   * Deletes a timer, if there is one. A call of `onTimer` that has begun goes on, and is not repeated.
+   * Deletes a timer, if it exists. An `onTimer` call that has already started runs to completion, but is not retried.
    *
-   * @throws `invalid-options` for a name that {@link AgentObject.setTimer} would refuse.
+   * @throws `invalid-options` for a name that {@link AgentObject.setTimer} would reject.
    */
   protected deleteTimer(name: string): void {
     this.#timers.delete(name);
   }
 
   /**
-   * Called when an opening, a message or a timer fails, which an alarm tries again, when a reply can never be sent, when a limit keeps the
-   * agent from working, and when the object is filling up. By default the error goes to the `logger` of `options`.
+   * Reports an error, by default to the `logger` from `options`. Called when opening the agent, handling a message or
+   * firing a timer fails (an alarm retries each of these), when a reply is permanently undeliverable, when a limit
+   * blocks the agent, and when the object's storage is filling up.
    *
-   * `ids` name what has failed, such as a message. Pass them on if you call `super.onError`.
+   * `ids` identifies what failed, such as a message. Pass it on if you call `super.onError`.
    */
   protected onError(
     error: unknown,
@@ -238,7 +257,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Registers the agent's name and its webhook, and returns its address. Ends a `rest`. Safe to repeat.
+   * Registers the agent's name and webhook, and returns its address. Also resumes an agent that was paused with `rest`.
+   * Idempotent.
    *
    * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
    */
@@ -248,12 +268,13 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Puts the agent to rest until the next `start`: no post, timer or daily maintenance wakes it. Its key and its
-   * histories stay. Posts to it and its own unsent posts wait. A call of `use` still opens it, and it works as
-   * usual until it is idle. Safe to repeat.
+   * Pauses the agent until the next `start`, so that posts, timers and daily maintenance no longer wake it. Its key and
+   * histories are kept, and both incoming posts and its own unsent posts are held. Calling `use` still opens the agent,
+   * which then works as usual until it is idle. Idempotent.
    *
-   * Resolves when the agent has closed, so you can then call `ctx.storage.deleteAll()`. A running call of `use` fails with `closed`.
-   * The agent closes only after every running `onMessage` and `onTimer` has returned, so do not await this method there.
+   * Resolves once the agent has closed, after which it is safe to call `ctx.storage.deleteAll()`. A `use` call in
+   * progress fails with `closed`. The agent closes only after every running `onMessage` and `onTimer` call has
+   * returned, so do not await this method inside them.
    */
   async rest(): Promise<void> {
     const agent = awakeAgents().get(this.ctx.id);
@@ -263,7 +284,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Opens the agent if it sleeps, and keeps it open until `action` ends. Do not keep the endpoint, close it, or read its `messages()`.
+   * Runs `action` with the agent's endpoint, waking the agent if necessary and keeping it open until `action` finishes.
+   * Do not retain the endpoint, close it, or read its `messages()`.
    *
    * @throws the errors of `Endpoint.open` and of `action`.
    */
@@ -271,22 +293,24 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return this.#useOpened(({ endpoint }) => action(endpoint));
   }
 
-  /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
+  /** Handles the deployment's webhook. Any other request has no effect, and receives status 401 or 404. */
   fetch(request: Request): Promise<Response> {
     return this.#answerWebhook(request);
   }
 
-  /** @internal The webhook of a backend in the same Worker. Resolves with the status. */
+  /** @internal Handles a webhook from a backend in the same Worker, and resolves with the HTTP status. */
   async conclaveWebhook(request: Request): Promise<number> {
     return (await this.#answerWebhook(request)).status;
   }
 
-  /** @internal A call that `routeOperator` has admitted. */
+  /** @internal Handles an erase request that `routeOperator` has authenticated. */
   conclaveErase(erasure: Erasure): Promise<JsonResponse> {
     return answerWith(() => this.#whenAwake((agent) => agent.use((opened) => this.#erase(agent, opened, erasure))));
   }
 
-  /** Runs one step of an erasure. The app's data goes last, when no message of the user can write to it again. */
+  /**
+   * Runs one step of erasing a user. The app's own data is deleted last, once no message from the user can recreate it.
+   */
   async #erase(agent: AwakeAgent, opened: Opened, erasure: Erasure): Promise<Erased> {
     const { user } = erasure;
     const erased = await eraseUser(this.ctx.storage, opened, erasure);
@@ -299,7 +323,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return erased;
   }
 
-  /** @internal The operator's check, which `routeOperator` has admitted. An agent that fails is an answer too. */
+  /**
+   * @internal Handles a health check that `routeOperator` has authenticated. An agent's failure is reported in the
+   *   response rather than thrown.
+   */
   async conclaveHealth(): Promise<JsonResponse> {
     const problems = await this.#useOpened(({ endpoint }) => requireListed(endpoint)).then(
       () => [],
@@ -322,19 +349,19 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Opens the agent. It keeps running while the agent is open, because the runtime evicts an object that handles no event.
-   * **Do not override it:** write `onTimer` instead.
+   * Opens the agent, and keeps running while it is open, because the runtime evicts an object that is not handling any
+   * event. **Do not override this method:** implement `onTimer` instead.
    */
   async alarm(): Promise<void> {
-    // The app has deleted the object's storage.
+    // A missing identity means that the app has deleted the object's storage.
     if (this.#identity() === undefined) return;
-    // An alarm that went off while `rest` was closing the agent must not open it again.
+    // An alarm that fired while `rest` was closing the agent must not reopen it.
     if (this.#awake?.isClosing) await this.#awake.closed;
     if (this.#schedule.hasComeToRest) return;
     const over = new AbortController();
     const before = this.#awake;
     await this.#whenAwake(async (agent) => {
-      // An opening sets the next alarm itself, and each is a billed row.
+      // A newly opened agent has already set the next alarm, and each `setAlarm` is billed as a row write.
       if (agent === before) this.#schedule.stillOpen();
       for (let polls = 0; polls < ALARM_MS_MAX / POLL_MS; polls += 1) {
         if (await agent.runMaintenance()) return this.#schedule.again();
@@ -349,7 +376,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return this.#whenAwake((agent) => agent.use(action));
   }
 
-  /** Calls `work` with an agent that is opening or open. If one is closing, or belongs to an earlier instance, it waits for its end. */
+  /**
+   * Calls `work` with an agent that is opening or open, waking one if necessary. If the current agent is closing or
+   * belongs to an earlier instance of this object, waits for it to close first.
+   */
   async #whenAwake<T>(work: (agent: AwakeAgent) => Promise<T>): Promise<T> {
     while (this.#awake?.isClosing !== false) {
       const other = awakeAgents().get(this.ctx.id);
@@ -370,7 +400,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       },
       onError: this.#report,
     });
-    // This runs before anybody who waits for `closed`, and frees the wasm instance.
+    // Drop the references to the agent so that its wasm instance can be freed. This callback is registered first, so it
+    // runs before anything else that awaits `closed`.
     void agent.closed.then(() => {
       this.#awake = undefined;
       awakeAgents().delete(this.ctx.id);
@@ -381,7 +412,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return agent;
   }
 
-  /** Builds the parts of one opening. */
+  /** Opens the endpoint and creates the other components that the agent needs while it is awake. */
   async #open(): Promise<Opened> {
     const { storage } = this.ctx;
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
@@ -401,7 +432,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       },
     );
     try {
-      // An agent with a new name (see `formerly`) replaces the old one only when it has opened, so a mistyped name destroys nothing.
+      // An agent with a new name (see `formerly`) replaces the old one only after it has opened successfully, so a
+      // mistyped name destroys nothing.
       if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
       const budget = new ReplyBudget(storage);
       const upkeep = new Upkeep(storage, endpoint.clock, this.#report);

@@ -1,9 +1,10 @@
 /**
- * Cloudflare bills an object for every second in which its endpoint is open, but an agent that closes too early leaves work undone.
- * `AwakeAgent` runs one *opening*, the time from waking to sleeping, and decides when it ends. Start at `#run`.
+ * `AwakeAgent` runs one *opening* (the period from waking to going back to sleep) and decides when it ends. Cloudflare
+ * bills an object for every second that its endpoint is open, but an agent that closes too early leaves work undone.
+ * Start at `#run`.
  *
- * A `Server` handles the messages, and `#fireTimers` the app's timers. After an idle timeout the agent closes the endpoint, and tells the
- * `Schedule` when to open it again. Each opening has a new instance.
+ * A `Server` handles the messages, and `#fireTimers` handles the app's timers. After an idle timeout, the agent closes
+ * the endpoint and tells the `Schedule` when to reopen it. Each opening uses a new instance.
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -31,43 +32,55 @@ import { callWithContext, type TimerContext } from "./timer_call.js";
 import type { Timers } from "./timers.js";
 import type { Upkeep } from "./upkeep.js";
 
-/** The idle timeout, counted from the last envelope. For half of this time, other members assume that the agent is awake. */
+/**
+ * The idle timeout, measured from the last envelope. Other members assume that the agent stays awake for half of this
+ * time.
+ */
 const QUIET_MS = 10_000;
 
-/** How long the agent waits for a deployment that is unreachable or refuses it. Waiting costs money, and an alarm does not. */
+/**
+ * How long the agent stays open while the deployment is unreachable or is rejecting its requests. Staying open costs
+ * money, whereas sleeping until an alarm does not.
+ */
 const OFFLINE_WAIT_MS_MAX = 60_000;
 
-/** How long a message waits after its first failure. The agent usually closes before that, and an alarm opens it again. */
+/**
+ * The delay before a failed message is first retried. The agent usually closes in the meantime, and an alarm reopens
+ * it.
+ */
 const FIRST_RETRY_MS = 60_000;
 
-/** The reason with which `giveWay` closes the agent. It is no failure. */
+/** The abort reason that `giveWay` uses to close the agent. It does not indicate a failure. */
 const GAVE_WAY = /* @__PURE__ */ new Error("the Worker's code was reloaded, or the agent was put to rest");
 
-/** What one opening has built. */
+/** The endpoint and the other components that exist while the agent is awake. */
 export interface Opened {
   readonly endpoint: Endpoint;
   readonly parts: ClientParts;
   readonly webhook: WebhookTarget;
   readonly budget: ReplyBudget;
   readonly upkeep: Upkeep;
-  /** Whether the option `accept` is `"all"`. */
+  /** Whether the `accept` option is `"all"`. */
   readonly admitsAll: boolean;
-  /** How many calls of the app's `onMessage` and `onTimer` may run at once. */
+  /** The maximum number of concurrent calls to the app's `onMessage` and `onTimer`. */
   readonly concurrency: number;
 }
 
-/** An object's endpoint always loads its conversations on demand. */
+/**
+ * Returns the endpoint's conversation cache. An endpoint in a Durable Object always has one, because it loads
+ * conversations on demand.
+ */
 const cacheOf = (endpoint: Endpoint): ConversationCache => endpoint.conversationCache as ConversationCache;
 
-/** The handlers of the app's subclass. */
+/** The handlers that the app defines in its `AgentObject` subclass. */
 export interface App {
   readonly onMessage: MessageHandler;
   readonly onTimer: (name: string, context: TimerContext) => Promise<void>;
-  /** `ids` say in the log what has failed. */
+  /** Reports an error. `ids` identifies what failed, for the log. */
   readonly onError: (error: unknown, ids?: LogFields) => void;
 }
 
-/** Ends when the endpoint closes. */
+/** Reports each limit that the endpoint hits to the app's `onError`, until the endpoint closes. */
 async function reportLimits({ endpoint, admitsAll }: Opened, app: App): Promise<void> {
   const reports = new LimitReports(admitsAll);
   for await (const event of endpoint.events()) {
@@ -86,17 +99,20 @@ export class AwakeAgent {
   readonly #storage: ObjectStorage;
   readonly #timers: Timers;
   readonly #app: App;
-  /** Aborts when the agent takes no more work, with the failure if there is one. */
+  /** Aborted when the agent stops accepting work. If it failed, the error is the abort reason. */
   readonly #closing = new AbortController();
   readonly #webhookFlush = new CoalescingTask(() => this.#flushWebhooks());
-  /** A reference count of the work that keeps the agent open. */
+  /** The number of operations in progress that keep the agent open. */
   #activeCalls = 0;
-  /** The time of the latest webhook, call, maintenance or acknowledgment. */
+  /** The time of the most recent activity: a webhook, a call, maintenance or a message acknowledgement. */
   #lastActiveAt = Date.now();
   #server: Server | undefined;
-  /** A call of the app's `onMessage` or `onTimer` holds a slot until it has ended or timed out. Set once the agent is open. */
+  /**
+   * The concurrency limiter for the app's `onMessage` and `onTimer`. Each call holds a slot until it finishes or times
+   * out. Set once the agent is open.
+   */
   #slots: HandlerSlots | undefined;
-  /** The wait for the earliest timer. */
+  /** The sleep until the earliest timer is due, interrupted whenever the app sets a timer. */
   readonly #timerWait = new InterruptibleSleep();
 
   constructor(schedule: Schedule, storage: ObjectStorage, timers: Timers, app: App) {
@@ -106,7 +122,7 @@ export class AwakeAgent {
     this.#app = app;
   }
 
-  /** Call it once. */
+  /** Opens the agent with `open`, and runs it in the background until it closes. Must be called only once. */
   start(open: () => Promise<Opened>): void {
     const schedule = this.#schedule;
     schedule.opening();
@@ -124,36 +140,42 @@ export class AwakeAgent {
     this.webhookArrived();
   }
 
-  /** A closing agent takes no more work. */
+  /** Whether the agent has started to close, and so accepts no more work. */
   get isClosing(): boolean {
     return this.#closing.signal.aborted;
   }
 
-  /** Closes the agent when the app's running handlers have ended, so that it can rest, or another instance of its object can open it. */
+  /**
+   * Closes the agent once the app's running handlers have finished, either to pause it (`rest`) or so that another
+   * instance of the Durable Object can open it.
+   */
   giveWay(): void {
     const close = (): void => this.#closing.abort(GAVE_WAY);
     if (this.#slots === undefined) close();
     else void this.#slots.drain().then(close);
   }
 
-  /** Waits up to `ms` for the current calls of `onMessage` for messages of `user`. Resolves with whether they have ended. */
+  /**
+   * Waits up to `ms` for the current `onMessage` calls for messages from `user`. Resolves with whether they finished in
+   * time.
+   */
   async waitForMessagesOf(user: UserAddress, ms: number): Promise<boolean> {
     const over = new AbortController();
     const ended = Promise.resolve(this.#slots?.untilFinishedFor(user)).then(() => true);
     return Promise.race([ended, sleepOrThrow(ms, over.signal).then(() => false)]).finally(() => over.abort());
   }
 
-  /** The app has set a timer, which may be the earliest now. */
+  /** Notifies the agent that the app has set a timer, which may now be the earliest. */
   timerSet(): void {
     this.#timerWait.interrupt();
   }
 
-  /** Passes the stored webhooks to the endpoint, in the background. */
+  /** Flushes the stored webhooks to the endpoint in the background. */
   webhookArrived(): void {
     this.#keptOpen(() => this.#webhookFlush.run()).catch((error: unknown) => this.#closing.abort(error));
   }
 
-  /** Keeps the agent open until `action` ends. */
+  /** Runs `action` once the agent has opened, and keeps the agent open until it finishes. */
   use<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
     return this.#keptOpen(async () => {
       const result = await action(await this.#opened);
@@ -163,23 +185,27 @@ export class AwakeAgent {
   }
 
   /**
-   * Runs one time slice of a background job (`maintenance.ts`, `upkeep.ts`), if one is due. Resolves with whether it did. Never rejects.
+   * Runs one time slice of a background job (`maintenance.ts`, `upkeep.ts`), if one is due. Resolves with whether it
+   * did. Never rejects.
    */
   async runMaintenance(): Promise<boolean> {
-    // Expected: the failure of the opening or of the store, which `#run` reports.
+    // Expected: opening the agent or reading the store failed, which `#run` reports.
     const maintenance = await this.#dueMaintenance().catch(() => undefined);
     if (maintenance === undefined || this.isClosing) return false;
     await this.#keptOpen(() => maintenance.slice()).catch((error: unknown) => {
-      // Expected: `giveWay` has closed the endpoint under this slice, which a later opening repeats.
+      // Expected: `giveWay` closed the endpoint during this slice, which is repeated the next time the agent opens.
       if (this.#closing.signal.reason !== GAVE_WAY) this.#app.onError(error);
     });
     return true;
   }
 
-  /** Pending webhooks go before maintenance. If the agent cannot open or subscribe, `#run` reports that. */
+  /**
+   * Returns the background job that is due, if any, after waiting for pending webhooks to be flushed. Failures to open
+   * or subscribe are reported by `#run`.
+   */
   async #dueMaintenance(): Promise<MaintenanceRunner | Upkeep | undefined> {
     const { endpoint, webhook, upkeep } = await this.#opened;
-    // Expected: the failure of `enablePush`, which `#run` meets and reports too.
+    // Expected: `enablePush` failed, which `#run` also encounters and reports.
     await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
     const maintenance = new MaintenanceRunner(this.#storage, cacheOf(endpoint));
     const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
@@ -201,7 +227,10 @@ export class AwakeAgent {
     }
   }
 
-  /** Returns when the next opening is due, if no webhook comes. */
+  /**
+   * Serves messages and timers until the agent is idle, then closes the endpoint. Returns the time at which the agent
+   * must next wake, unless a webhook arrives first.
+   */
   async #run(): Promise<number> {
     const closing = this.#closing;
     let opened: Opened | undefined;
@@ -210,7 +239,7 @@ export class AwakeAgent {
     try {
       opened = await this.#opened;
       const { endpoint, webhook, upkeep } = opened;
-      // Subscribes in the background. `#quiet` repeats the call before closing, and reports a failure.
+      // Subscribe in the background. `#quiet` repeats the call before closing, and reports any failure.
       endpoint
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
@@ -260,7 +289,7 @@ export class AwakeAgent {
     });
   }
 
-  /** Fires each timer that is due before the agent closes. The wait for one does not keep the agent open. */
+  /** Fires timers as they fall due, until the agent closes. Waiting for a timer does not keep the agent open. */
   async #fireTimers(endpoint: Endpoint, slots: HandlerSlots): Promise<void> {
     const closing = this.#closing.signal;
     const handle = async (name: string): Promise<void> => {
@@ -275,7 +304,10 @@ export class AwakeAgent {
     }
   }
 
-  /** `#quiet` with a deadline. Throws if the agent has waited long for the deployment, or is closing. */
+  /**
+   * Runs `#quiet` with a deadline. Throws if the agent is closing, or if at the deadline it is only waiting for a
+   * deployment that is unreachable or is refusing it at a limit.
+   */
   async #waitForQuiet(opened: Opened): Promise<boolean> {
     const closing = this.#closing.signal;
     const waiting = linkedController(closing);
@@ -295,15 +327,19 @@ export class AwakeAgent {
     }
   }
 
-  /** Waits for the idle timeout. Resolves with `true` if no work has come and the webhook is subscribed to every topic. */
+  /**
+   * Waits for the idle timeout. Resolves with `true` if no work arrived in the meantime and the webhook is subscribed
+   * to every topic.
+   */
   async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<boolean> {
     await sleepOrThrow(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
     if (!this.#isIdle()) return false;
     await endpoint.untilQuiet({ quietMs: QUIET_MS, signal });
     if (!this.#isIdle()) return false;
-    // Waits until every topic that is read has its subscription.
+    // Wait until every topic that the agent reads has a push subscription.
     await endpoint.enablePush(webhook).catch((thrown: unknown) => {
-      // The deployment has no room for the webhook itself. The periodic sweep (`maintenance.ts`) still finds new envelopes.
+      // The deployment has no capacity to register the webhook at all. That is not fatal, because the periodic sweep
+      // (`maintenance.ts`) still finds new envelopes.
       if (!hasCode(thrown, "resource-exhausted")) throw thrown;
       this.#app.onError(thrown);
     });

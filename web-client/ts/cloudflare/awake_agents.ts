@@ -1,16 +1,22 @@
 /**
- * Two endpoints on one store would each take the other's posts for those of a stolen key. That could happen in development: when a
- * source file is saved, Vite's plugin makes a new instance of the object on the same state, and leaves the old one running.
+ * Tracks the open agent of each Durable Object in the isolate, regardless of which copy of this package opened it.
  *
- * So this map has the open agent of each Durable Object in the isolate, whichever copy of this package has opened it.
+ * If two endpoints shared a store, each would mistake the other's posts for signs of a stolen key. That could happen in
+ * development: when a source file is saved, the Vite plugin creates a new instance of the object with the same state,
+ * and leaves the old one running.
  */
 import type { AwakeAgent } from "./awake_agent.js";
 
-/** Another copy of the package may have made it, so this shape must stay. */
+/**
+ * The part of `AwakeAgent` that is shared between copies of this package, and whose shape must therefore never change.
+ */
 type Shared = Pick<AwakeAgent, "closed" | "giveWay">;
 
 const KEY = Symbol.for("conclave.awake-agents");
 
-/** The key is the object's `ctx.id`. A wrapper such as Sentry's gives each instance a `ctx` of its own. */
+/**
+ * Returns the isolate-wide map of open agents. It is keyed by `ctx.id` rather than `ctx`, because wrappers such as
+ * Sentry's give each instance its own `ctx`.
+ */
 export const awakeAgents = (): WeakMap<object, Shared> =>
   ((globalThis as { [KEY]?: WeakMap<object, Shared> })[KEY] ??= new WeakMap());

@@ -1,26 +1,26 @@
 /**
- * Protects a Durable Object from a poison message: one whose handler exceeds a limit of memory or CPU, and so resets the object.
- * That message would be the first after every restart, and no other would ever be handled.
+ * Protects a Durable Object from a poison message: one whose handler exceeds a memory or CPU limit, and so resets the
+ * object. That message would be retried first after every restart, and no other would ever be handled.
  *
- * A stored counter is incremented before the handler runs, and deleted when it returns or throws. So it counts only crashes and
- * hangs. After a few, the message is retried with exponential backoff.
+ * A stored counter is incremented before the handler runs and deleted when it returns or throws, so it counts only
+ * crashes and hangs. After a few of those, the message is retried with exponential backoff.
  *
- * A crash counts against every message that was being handled. The caller therefore retries the interrupted ones one at
- * a time, so that only the poison message keeps collecting crashes.
+ * A crash counts against every message that was being handled. The caller therefore retries interrupted messages one at
+ * a time, so that only the poison message keeps accumulating crashes.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { backoffMs, DAY_MS } from "../rules/util/time.js";
 
-/** One row for each message whose latest call has not ended. */
+/** The key prefix of the crash counters. There is one for each message whose latest handler call has not finished. */
 const PREFIX = "conclave.attempts.";
 
-/** A deploy resets the object too, so this many crashes cause no wait. */
+/** The number of crashes allowed before backoff starts, since a deploy also resets the object. */
 const CRASHES_TOLERATED = 2;
 const WAIT_MS = { first: 600_000, longest: DAY_MS };
 
 interface Crashes {
   readonly count: number;
-  /** When the latest attempt began, in milliseconds since the epoch. */
+  /** When the latest attempt started, in milliseconds since the epoch. */
   readonly at: number;
 }
 
@@ -31,12 +31,12 @@ export class CrashLoopGuard {
     this.#kv = kv;
   }
 
-  /** Whether the latest call for the message `id` has started and not ended. */
+  /** Returns whether the latest handler call for message `id` started but did not finish. */
   wasInterrupted(id: string): boolean {
     return this.#kv.get(PREFIX + id) !== undefined;
   }
 
-  /** Calls `handle` for the message `id`. Throws instead while that message must wait. */
+  /** Calls `handle` for message `id`, or throws if that message is still in backoff after repeated crashes. */
   async run<T>(id: string, handle: () => T | Promise<T>): Promise<T> {
     const { count, at } = this.#kv.get<Crashes>(PREFIX + id) ?? { count: 0, at: 0 };
     if (count > CRASHES_TOLERATED && Date.now() < at + backoffMs(WAIT_MS, count - CRASHES_TOLERATED))

@@ -1,9 +1,10 @@
 /**
- * A user can demand that her data is deleted, and an `AgentObject` has some: her conversations, her list of devices and her daily quota for
- * replies. More can be in the store of a *former agent*, which ran in this object until the app replaced it (`lineage.ts`).
+ * Erases a user's data from an `AgentObject`: their conversations, their device list and their daily reply quota. More
+ * data may remain in the store of a *former agent*, one that ran in this object until the app replaced it
+ * (`lineage.ts`).
  *
- * `conclave operate erase-user` retires her devices, and then calls `eraseUser` until it is done. A call has limited CPU time, so it erases
- * only a part. Every step is safe to repeat.
+ * `conclave operate erase-user` retires the user's devices, and then calls `eraseUser` repeatedly until it reports
+ * completion. Each call has limited CPU time, so it erases only one batch. Every step is idempotent.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { hasCode } from "../rules/errors.js";
@@ -14,7 +15,7 @@ import { StoredLineage } from "./lineage.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import type { Erased, Erasure } from "./rules/erasure.js";
 
-/** How many conversations one call forgets. */
+/** The maximum number of conversations deleted per call. */
 const AT_ONCE = 32;
 
 interface OpenAgent {
@@ -25,7 +26,8 @@ interface OpenAgent {
 export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Erasure): Promise<Erased> {
   const forgotten = await forgetConversations(agent, erasure);
   if (!forgotten.isDone) return forgotten;
-  // A former agent's store never opens again, so it can only go as a whole. A mistyped id, which has no devices, must not cost it.
+  // A former agent's store is never reopened, so it can only be deleted as a whole. Requiring at least one device
+  // prevents a mistyped user id from destroying it.
   const lineage = new StoredLineage(storage);
   if (erasure.devices.length > 0 && lineage.deletionDueAt < Infinity) {
     lineage.deleteSome();
@@ -36,16 +38,20 @@ export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasur
   return forgotten;
 }
 
-/** Needs no network. The last call also deletes her list of devices. */
+/**
+ * Deletes one batch of conversations with the user's devices, without using the network. The final call also deletes
+ * the user's device list.
+ */
 async function forgetConversations(agent: OpenAgent, { user, devices: listed }: Erasure): Promise<Erased> {
   const { endpoint, directory } = agent.parts;
   const stored = (await directory.stored(user))?.map((device) => device.agent) ?? [];
-  // A restored Registry lacks the devices that are younger than its backup, and so does a list that was stored since.
+  // Combine every source of devices: a restored Registry omits those registered after its backup, and so does any list
+  // cached since the restore.
   const devices = [...new Set([...listed, ...stored, ...(await directory.storedDevicesOf(user))])];
   directory.stopStoring(user, devices);
   let conversations = 0;
   for (const device of devices) {
-    // A wrong list must not cost another user his conversation.
+    // An incorrect device list must not cause another user's conversation to be deleted.
     const owner = await directory.storedUserOf(device);
     if (owner !== undefined && owner !== user) continue;
     if (conversations === AT_ONCE) return { isDone: false, conversations };
@@ -57,12 +63,15 @@ async function forgetConversations(agent: OpenAgent, { user, devices: listed }: 
   return { isDone: true, conversations };
 }
 
-/** A device's first post may still wait at the backend. To bar it takes one lookup for each listed device. */
+/**
+ * Blocks the listed devices from starting a conversation, since a first post may still be waiting at the backend. This
+ * takes one Registry lookup per device.
+ */
 async function barFirstPosts(agent: OpenAgent, { user, devices }: Erasure): Promise<void> {
   const { endpoint, directory } = agent.parts;
   for (const device of devices) {
     const isHers = await directory.isDeviceOf(user, device).catch((thrown: unknown) => {
-      // The Registry gives out no card of a suspended name.
+      // The Registry does not return the agent card of a suspended name.
       if (!hasCode(thrown, "unknown-agent")) throw thrown;
       endpoint.log.warn("an erased device has no card, so a first post of it can still arrive", { device });
       return false;
@@ -73,10 +82,10 @@ async function barFirstPosts(agent: OpenAgent, { user, devices }: Erasure): Prom
   }
 }
 
-/** Deletes what the agent has noted about a device outside their conversation. */
+/** Deletes the data that the agent keeps about a device outside the conversation with it. */
 async function forgetValues({ parts, budget }: OpenAgent, device: AgentAddress): Promise<void> {
   await forgetCounted(parts.endpoint, device);
-  // A reply is charged to the device itself if the Registry has not named its user.
+  // Replies are charged to the device itself when the Registry has not identified its user.
   budget.forget(device);
   await parts.directory.forgetDevice(device);
 }

@@ -1,11 +1,11 @@
-// How the calls of an app's `onMessage` and `onTimer` share the object's `concurrency`.
+// Tests how calls to an app's `onMessage` and `onTimer` share the object's `concurrency` limit.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
 import { HandlerSlots } from "./handler_slots.ts";
 
-/** Runs handlers that end only when the test says so, and logs what has happened. */
+/** Runs handlers that finish only when the test tells them to, and logs what happens. */
 class Driver {
   log = [];
   closing = new AbortController();

@@ -1,6 +1,6 @@
 /**
- * The backend's health check cannot see an agent's object. After a restore the backend may serve, while the agent cannot open or nobody
- * can find it. This file checks the agent, for the operator's commands.
+ * Checks the agent's health for the operator's commands. The backend's own health check cannot see an agent's Durable
+ * Object: after a restore, the backend may be healthy while the agent fails to open or cannot be found.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
@@ -10,16 +10,17 @@ const LOOKUP_LIMIT = {
   late: () => new ConclaveError("network-unavailable", "the Registry has not answered in time", { retryable: true }),
 };
 
-/** Why an agent does not work. */
+/** A reason why an agent is not working. */
 export interface Problem {
   readonly code: ErrorCode;
   readonly message: string;
 }
 
 /**
- * A restored Registry lacks every agent that has registered since the backup. Such an agent still opens and posts, so only a lookup shows it.
+ * Checks that the Registry lists the agent's key. A restored Registry is missing every agent that registered after the
+ * backup. Such an agent can still open and post, so only a lookup reveals the problem.
  *
- * @throws `unknown-agent`, or the errors of a lookup.
+ * @throws `unknown-agent`, or any error from the lookup.
  */
 export async function requireListed({ address, clock, userRegistry }: Endpoint): Promise<void> {
   if (await clock.withDeadline(LOOKUP_LIMIT, undefined, (signal) => userRegistry.hasOwnCard(signal))) return;
@@ -30,7 +31,10 @@ export async function requireListed({ address, clock, userRegistry }: Endpoint):
   );
 }
 
-/** The text of any other error may be the app's, so only the log has it. */
+/**
+ * Converts a thrown value to a `Problem`. Only a `ConclaveError`'s message is exposed; any other may come from the app,
+ * so it appears only in the log.
+ */
 export const problemOf = (thrown: unknown): Problem =>
   thrown instanceof ConclaveError
     ? { code: thrown.code, message: thrown.message }

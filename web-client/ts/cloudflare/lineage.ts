@@ -1,9 +1,10 @@
 /**
- * An agent cannot go on if its key is stolen, or if its store is lost, full or has gone back in time. The app then deploys a *successor*:
- * an agent with a new name, key and store, in the same object. Its predecessors must never open again, and their stores take up room.
+ * Persists which agent a Durable Object runs and which agents it ran before, and deletes the former agents' stores. The
+ * rules are in `cloudflare/rules/succession.ts`.
  *
- * So the object stores which agent it runs and which it has run, and deletes the former stores. The rules are in
- * `cloudflare/rules/succession.ts`.
+ * An agent cannot continue if its key is stolen, or if its store is lost, full or rolled back. The app then deploys a
+ * *successor*: an agent with a new name, key and store in the same object. Its predecessors must never open again, and
+ * their stores take up space.
  */
 import { shrinkStore } from "../hosts/durable_object/host.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
@@ -26,17 +27,21 @@ export class StoredLineage {
     this.#storage = storage;
   }
 
-  /** The name of the agent that has opened last. */
+  /** The name of the agent that opened most recently. */
   get currentName(): string | undefined {
     return this.#read().current?.name;
   }
 
-  /** @throws `wrong-store` */
+  /**
+   * Returns the store that the agent `name` should open.
+   *
+   * @throws `wrong-store` if `name` has been replaced, or is new and `formerly` omits the current agent.
+   */
   storeFor(name: string, formerly: readonly string[]): NamedStore {
     return storeFor(this.#read(), name, formerly);
   }
 
-  /** Returns whether the agent has opened for the first time. */
+  /** Records that `agent` has opened, and returns whether this was its first time. */
   opened(agent: NamedStore, now: number): boolean {
     const lineage = this.#read();
     if (lineage.current?.name === agent.name) return false;
@@ -44,12 +49,15 @@ export class StoredLineage {
     return true;
   }
 
-  /** In milliseconds since the epoch; `Infinity` if no former store is left. */
+  /**
+   * When the oldest former agent's store is due for deletion, in milliseconds since the epoch, or `Infinity` if none is
+   * left.
+   */
   get deletionDueAt(): number {
     return deletionDueAt(this.#read(), this.#storage.sql.databaseSize);
   }
 
-  /** Deletes a part of the oldest former store. */
+  /** Deletes one batch of data from the oldest former agent's store. */
   deleteSome(): void {
     const lineage = this.#read();
     const oldest = lineage.formerStores[0];

@@ -1,9 +1,9 @@
 /**
- * A sleeping agent would never notice a lost webhook or a damaged store. So it runs two periodic jobs: the *sweep* finds envelopes whose
- * webhooks were lost, and the *scrub* verifies the store.
+ * Runs two periodic jobs, because a sleeping agent would otherwise never notice a lost webhook or a corrupt store: the
+ * *sweep* finds envelopes whose webhooks were lost, and the *scrub* verifies the store.
  *
- * An alarm has limited CPU time, so each job runs in time slices, and stores a cursor after each. `cloudflare/rules/maintenance.ts`
- * decides which slice is due.
+ * An alarm has limited CPU time, so each job runs in time slices and persists a cursor after each one.
+ * `cloudflare/rules/maintenance.ts` decides which slice is due.
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
@@ -16,13 +16,19 @@ import {
   maintenanceDueAt,
 } from "./rules/maintenance.js";
 
-/** "patrol" is the stored name of the maintenance state. */
+/** The storage key of the maintenance state, which is persisted under the name "patrol". */
 const KEY = "conclave.patrol";
 
-/** The steps in one slice: about two seconds at most. Time cannot be measured, because an object's clock stands still while it computes. */
+/**
+ * The number of steps per time slice, chosen to take about two seconds at most. Elapsed time cannot be measured,
+ * because a Durable Object's clock does not advance while it computes.
+ */
 const STEPS = { sweep: 1, scrub: 20 };
 
-/** Call it when a new agent has replaced the object's old one: the cursors belong to the old store. */
+/**
+ * Resets the maintenance state. Call it when a successor has replaced the object's agent, because the cursors refer to
+ * the old store.
+ */
 export const restartMaintenance = ({ kv }: ObjectStorage): void => void kv.delete(KEY);
 
 export class MaintenanceRunner {
@@ -34,12 +40,12 @@ export class MaintenanceRunner {
     this.#cache = cache;
   }
 
-  /** When the next slice is due, in milliseconds since the epoch. */
+  /** Returns when the next time slice is due, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
     return maintenanceDueAt(this.#stored(), await this.#cache.round());
   }
 
-  /** Runs a slice, if one is due. */
+  /** Runs one time slice of the sweep or the scrub, if one is due. */
   async slice(): Promise<void> {
     const round = await this.#cache.round();
     const state = this.#stored();

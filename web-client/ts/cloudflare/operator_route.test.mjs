@@ -1,4 +1,5 @@
-// Which requests of the operator's route reach the agent. tests/agents/object_operator.test.mjs has a real object behind it.
+// Tests which requests to the operator route reach the agent. tests/agents/object_operator.test.mjs tests the route
+// with a real object.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +10,7 @@ const HEADERS = { authorization: `Bearer ${SECRET}`, "content-type": "applicatio
 const ERASURE = { user: "user:ann", devices: [`agent:u-${"a".repeat(26)}`] };
 const HEALTH = { path: "health", method: "GET", body: null };
 
-/** Objects that answer with the call that they have got. */
+/** A fake Durable Object namespace whose objects echo each call they receive. */
 const ECHOES = {
   getByName: (name) => ({
     conclaveErase: async (erasure) => ({ status: 200, body: { name, erasure } }),
@@ -17,7 +18,7 @@ const ECHOES = {
   }),
 };
 
-/** Without arguments, it is a valid call of `erase`. */
+/** Sends a request to the operator route. The defaults make a valid `erase` call. */
 async function call({
   path = "erase",
   headers,

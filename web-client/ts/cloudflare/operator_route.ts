@@ -1,8 +1,9 @@
 /**
- * The backend cannot reach into an agent's object, so `conclave operate` needs a route in the app's Worker to check the agent, and to
- * erase a user there. This is that route. `health.ts` and `erasure.ts` do the work.
+ * The route in the app's Worker through which `conclave operate` checks an agent's health and erases a user from it. It
+ * is needed because the backend cannot access an agent's Durable Object. `health.ts` and `erasure.ts` do the actual
+ * work.
  *
- * The route must not be usable from a browser, which would add the visitor's cookies by itself.
+ * The route must not be usable from a browser, which would attach the visitor's cookies automatically.
  */
 import { createLog } from "../endpoint/log.js";
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
@@ -15,17 +16,21 @@ const PATH = /^\/conclave\/agent-operator\/(erase|health)\/?$/;
 const BODY_BYTES_MAX = 131_072;
 const SECRET_LENGTH_MIN = 32;
 
-/** The agent's `logger` is in its object, which the Worker has just failed to reach. */
+/**
+ * A console log for the route's errors. The agent's `logger` is unavailable here, because it lives in the object that
+ * the Worker has just failed to reach.
+ */
 const log = /* @__PURE__ */ createLog(undefined);
 
-/** Who has sent a request, in the form that `routeConclave` takes too. */
+/** The authenticated sender of a request, in the same form that `routeConclave` accepts. */
 export type Caller = { readonly agent: string } | { readonly user: string } | null | undefined;
 
 /** The options of {@link routeOperator}. */
 export interface RouteOperatorOptions {
   /**
-   * Returns the agent that the operator may check and erase in, or `null`. `agent` is the object's name for `getByName`: never take it from the
-   * request unchecked. The request has no body and no cookies. A `user` is refused. See {@link agentWithSecret}.
+   * Authenticates the operator, and returns the agent that they may check and erase users from, or `null` to reject the
+   * request. `agent` is the object name passed to `getByName`, so never take it from the request unchecked. The request
+   * has its body and cookies removed. Returning a `user` rejects the request. See {@link agentWithSecret}.
    */
   readonly authenticateOperator: (request: Request) => Caller | Promise<Caller>;
 }
@@ -37,8 +42,9 @@ interface AgentStub {
 }
 
 /**
- * Lets `conclave operate` check an {@link AgentObject}, and erase a user's conversations from it. `agents` is the binding of its class.
- * Resolves with `null` for every other request, and has then not read its body.
+ * Handles the requests with which `conclave operate` checks an {@link AgentObject} and erases a user's conversations
+ * from it. `agents` is the Durable Object binding for your class. For any other request, resolves with `null` without
+ * reading the body.
  *
  * @example
  * ```ts
@@ -60,7 +66,10 @@ export async function routeOperator(
   return Response.json(body, { status, headers });
 }
 
-/** Passes the call to the operator's agent, or refuses the caller. Rejects only if the app's `authenticateOperator` does. */
+/**
+ * Authenticates the operator and forwards the call to their agent, or returns an error response. Rejects only if the
+ * app's `authenticateOperator` does.
+ */
 async function answerCall(
   call: string,
   request: Request,
@@ -69,7 +78,7 @@ async function answerCall(
 ): Promise<JsonResponse> {
   const headers = new Headers(request.headers);
   if (headers.has("origin")) return refusal(403, "permission-denied", "this route is not for pages");
-  // Cookies are no reason to refuse, because some programs return those of a proxy.
+  // Strip cookies instead of refusing the request, because some non-browser clients send back cookies set by a proxy.
   headers.delete("cookie");
   const caller = await authenticateOperator(new Request(request.url, { method: request.method, headers }));
   if (caller && "user" in caller) return refusal(403, "permission-denied", "this route is not for users");
@@ -79,7 +88,8 @@ async function answerCall(
     const agent = agents.getByName(caller.agent) as AgentStub;
     return await (call === "health" ? answerHealth(request, agent) : answerErase(request, agent));
   } catch (thrown) {
-    // Usually the object was reset. Strangers cannot use up the log's rate limit for this message.
+    // This usually means that the object was reset. Only authenticated callers reach this log message, so strangers
+    // cannot exhaust its rate limit.
     return workerFailure("call of the agent failed", thrown);
   }
 }
@@ -108,16 +118,19 @@ async function answerErase({ method, url, headers, body }: Request, agent: Agent
 const refusal = (status: number, code: ErrorCode, message: string): JsonResponse =>
   failure(new ConclaveError(code, message), status);
 
-/** The text of an unexpected error may be the app's, so only the log gets it. */
+/**
+ * Logs an unexpected error and returns a generic failure response. The error's text may come from the app, so it is not
+ * sent to the caller.
+ */
 function workerFailure(message: string, thrown: unknown): JsonResponse {
   log.error(message, errorFields(thrown));
   return failure(new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }));
 }
 
 /**
- * Makes the `authenticateOperator` of {@link routeOperator}: a request with `Authorization: Bearer SECRET` reaches
- * `agent`. The time that the comparison takes tells nothing about the secret.
- * **If `secret` is missing or has under 32 characters, every caller is refused.**
+ * Creates an `authenticateOperator` callback for {@link routeOperator} that grants access to `agent` for requests with
+ * `Authorization: Bearer SECRET`. The comparison does not leak the secret through timing. **If `secret` is missing or
+ * shorter than 32 characters, every caller is rejected.**
  */
 export function agentWithSecret(
   agent: string,

@@ -1,14 +1,17 @@
 /**
- * An agent whose backend is in the same Worker should need no address, credential or public webhook. This file connects the two through
- * a loopback binding. `apps/cli/worker/own_agents.js` receives these calls, and sends the webhooks back.
+ * Connects an agent to a backend in the same Worker through a loopback binding, so that it needs no URL, credential or
+ * public webhook. `apps/cli/worker/own_agents.js` receives the agent's calls and delivers the webhooks.
  */
 import { invalidOptions } from "../rules/errors.js";
 
-/** Nothing is sent to this address. It only names the backend in the store, and marks the webhook as one for a binding. */
+/**
+ * A placeholder origin that is never contacted. It identifies the backend in the store, and marks the webhook for
+ * delivery through a binding.
+ */
 const ORIGIN = "https://conclave.invalid";
 const AGENT_NAME_HEADER = "conclave-own-agent";
 
-/** The parts of an object's state that lead to its Worker. */
+/** The parts of a Durable Object's `ctx` needed to connect it to its own Worker. */
 interface ObjectContext {
   readonly id: { toString(): string };
   readonly exports?: object;
@@ -19,7 +22,7 @@ interface Exports {
 }
 
 /**
- * Returns the options with which the agent `name` calls that backend and is woken by it.
+ * Returns the options that let the agent `name` call the backend in its own Worker and receive its webhooks.
  *
  * @throws ConclaveError `invalid-options` if the Worker does not export the entrypoint.
  */

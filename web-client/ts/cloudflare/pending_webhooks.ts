@@ -1,16 +1,20 @@
 /**
- * A webhook must be answered at once, and opening the endpoint takes long. So the object stores each webhook, which says that a topic has
- * a new envelope, in this durable buffer. When the endpoint is open, `flush` tells the conversation cache which topics to read.
+ * A durable buffer for webhooks, each of which reports a new envelope on a topic. A webhook needs an immediate response
+ * but opening the endpoint is slow, so the object stores the webhook first. Once the endpoint is open, `flush` tells
+ * the conversation cache which topics to read.
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { hasCode } from "../rules/errors.js";
 import type { Pushed } from "./webhook.js";
 
-/** One row for each topic, with its highest sequence id. "news" is the stored name of the pending webhooks. */
+/**
+ * The key prefix of the pending webhooks, which are persisted under the name "news". Each topic has one row, holding
+ * its highest reported sequence id.
+ */
 const PREFIX = "conclave.news.";
 
-/** How many rows `flush` handles at once. */
+/** The number of rows that `flush` processes per batch. */
 const AT_ONCE = 64;
 
 export class PendingWebhooks {
@@ -25,11 +29,15 @@ export class PendingWebhooks {
       this.#kv.put(PREFIX + topic, sequenceId);
   }
 
-  /** Marks each topic's conversation as due, and deletes its row unless a newer webhook has changed it. Resolves when no row is left. */
+  /**
+   * Marks each pending topic's conversation as due for reading, and deletes its row unless a newer webhook has updated
+   * it. Resolves when no rows are left.
+   */
   async flush(cache: ConversationCache): Promise<void> {
     const forward = async ([key, sequenceId]: [string, string]): Promise<void> => {
       await cache.markDue(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
-        // A damaged conversation must not hold up the others. The periodic sweep (`maintenance.ts`) finds its unread envelopes again.
+        // A corrupt conversation must not block the others. The periodic sweep (`maintenance.ts`) will rediscover its
+        // unread envelopes.
         if (!hasCode(thrown, "corrupt")) throw thrown;
       });
       if (this.#kv.get(key) === sequenceId) this.#kv.delete(key);

@@ -1,4 +1,4 @@
-// Tests the stored usage. rules/reply_budget.test.mjs tests the arithmetic.
+// Tests how reply usage is persisted. rules/reply_budget.test.mjs tests the arithmetic.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,8 +1,10 @@
 /**
- * A sender could use up an agent's quota at the deployment by provoking replies. So an `AgentObject` has daily quotas for the bytes of
- * its replies: one for each party (a user or an agent), and one for all together.
+ * Enforces daily quotas on the bytes that an `AgentObject` sends as replies: one per party (a user or an agent), and
+ * one for all parties combined. Without them, a sender could exhaust the agent's quota at the deployment by provoking
+ * replies.
  *
- * The usage is stored, so it survives a sleep or a reset. `cloudflare/rules/reply_budget.ts` has the limits and the arithmetic.
+ * Usage is persisted, so it survives sleeps and resets. The limits and the arithmetic are in
+ * `cloudflare/rules/reply_budget.ts`.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import type { Content } from "../rules/types.js";
@@ -18,20 +20,20 @@ export class ReplyBudget {
     this.#kv = kv;
   }
 
-  /** Why the party's messages must wait, if they must. */
+  /** Returns the reason why the party's messages must be held back, or `undefined` if a reply is within budget. */
   refusal(party: string): string | undefined {
     const usedUp = usedUpBudget(this.#kv.get(keyOf(party)), this.#kv.get(ALL), Date.now());
     const whose = usedUp === "all" ? "all parties together have used up their" : "it has used up its";
     return usedUp && `the messages of ${party} wait until the next day, because ${whose} budget for replies`;
   }
 
-  /** Counts a reply to the party. */
+  /** Charges a reply to the party's daily quota and to the combined quota. */
   charge(party: string, reply: Content): void {
     const bytes = new TextEncoder().encode(JSON.stringify(reply)).length;
     for (const key of [keyOf(party), ALL]) this.#kv.put(key, charged(this.#kv.get<DailyUsage>(key), bytes, Date.now()));
   }
 
-  /** Deletes what the party has used. */
+  /** Deletes the party's usage record. */
   forget(party: string): void {
     this.#kv.delete(keyOf(party));
   }

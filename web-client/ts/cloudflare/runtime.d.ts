@@ -1,8 +1,9 @@
-// The parts of Cloudflare's runtime that this folder imports. This file is not in the package: an app has the runtime's own types.
+// Type declarations for the parts of Cloudflare's runtime that this folder imports. This file is not published, because
+// apps use the runtime's own types.
 
 declare module "cloudflare:workers" {
   export abstract class DurableObject<Env> {
-    /** @internal The generated API reference leaves it out, because an app sees the real type. */
+    /** @internal Omitted from the generated API reference, because apps see the real type. */
     protected ctx: {
       readonly id: { readonly name?: string; toString(): string };
       readonly exports?: object;

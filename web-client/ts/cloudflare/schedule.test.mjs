@@ -1,4 +1,5 @@
-// Tests when an `AgentObject` sets its alarm, and when it tries a message again. tests/agents/agent_object.test.mjs runs the whole object.
+// Tests when an `AgentObject` sets its alarm, and when it retries a message. tests/agents/agent_object.test.mjs runs
+// the whole object.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +8,10 @@ import { Schedule } from "./schedule.ts";
 
 const DAY_SECONDS = 86_400;
 
-/** Returns a function that lets a new instance of one object do `work`, and returns the seconds until its alarm. */
+/**
+ * Simulates one Durable Object. The returned function runs `work` on a fresh `Schedule` over the same storage, and
+ * returns the seconds until the next alarm.
+ */
 function object(t) {
   t.mock.timers.enable({ apis: ["Date"] });
   const values = new Map();

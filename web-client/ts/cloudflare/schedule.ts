@@ -1,15 +1,15 @@
 /**
- * A Durable Object has one alarm, and can be reset at any time. This class always keeps that alarm set, so that no reset can leave the
- * agent asleep for good. The agent is *open* while its endpoint runs.
+ * A Durable Object has a single alarm, and can be reset at any time. `Schedule` keeps that alarm set, so that a reset
+ * can never leave the agent asleep permanently. The agent is *open* while its endpoint is running.
  *
- * | The agent | The next alarm |
- * |---|---|
- * | is open | in seconds; it opens the agent again if the object is reset |
- * | has run a time slice of maintenance | now, because each alarm has its own limit of CPU time |
- * | has closed, and a webhook has come since | now |
- * | has failed | after an exponential backoff, or at the app's next timer |
- * | has closed | when a conversation, maintenance or a timer of the app is due; that is within a day |
- * | has closed or failed, and is at rest | none, until the app starts it again |
+ * The next alarm depends on the agent's state:
+ *
+ * - Open: within seconds, to reopen the agent if the object is reset.
+ * - Just ran a time slice of maintenance: immediately, because each alarm has its own CPU time limit.
+ * - Closed, and a webhook has arrived since: immediately.
+ * - Failed: after an exponential backoff, or at the app's next timer.
+ * - Closed: when a conversation, maintenance or one of the app's timers is due, which is always within a day.
+ * - Closed or failed, and paused by `rest`: none, until the app starts it again.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../rules/util/time.js";
@@ -17,87 +17,111 @@ import { backoffMs, DAY_MS, HOUR_MS } from "../rules/util/time.js";
 const KEY = "conclave.schedule";
 const RESTING_KEY = "conclave.resting";
 
-/** Exponential backoffs, in milliseconds. An agent that crashes its isolate must not do so every second. */
+/**
+ * The exponential backoffs after a reset and after a failure, in milliseconds. They stop an agent from crashing its
+ * isolate every second.
+ */
 const AFTER_RESET = { first: 2_000, longest: HOUR_MS };
 const AFTER_FAILURE = { first: 10_000, longest: DAY_MS };
 
 interface Stored {
-  /** The openings in a row that neither closed nor finished any work. */
+  /** The number of consecutive times that the agent has opened without closing or completing any work. */
   readonly unclosed: number;
-  /** The openings in a row that have ended with a failure. */
+  /** The number of consecutive times that the agent has woken and ended in failure. */
   readonly failures: number;
 }
 
 export class Schedule {
   readonly #storage: ObjectStorage;
-  /** Whether a webhook has arrived since the agent began to close. */
+  /** Whether a webhook has arrived since the agent started to close. */
   #hasPendingWebhook = false;
 
   constructor(storage: ObjectStorage) {
     this.#storage = storage;
   }
 
-  /** A webhook has come while the agent is closing or closed. */
+  /**
+   * Schedules an immediate wake-up for a webhook that arrived while the agent was closing or closed, unless the agent
+   * is paused.
+   */
   webhookArrived(): void {
     this.#hasPendingWebhook = true;
     if (!this.#isResting()) this.#setAlarm(Date.now());
   }
 
-  /** The app has set a timer while the agent is closing or closed. The alarm only ever moves to an earlier time. */
+  /**
+   * Brings the alarm forward for a timer that the app set while the agent was closing or closed. Never postpones the
+   * alarm.
+   */
   async timerSet(dueAt: number): Promise<void> {
     const alarmAt = await this.#storage.getAlarm();
     if (this.#isResting()) return;
-    // Without an alarm, only an opening can tell what else is due.
+    // If no alarm is set, wake immediately, because only an open agent can work out what else is due.
     if (alarmAt === null) this.#setAlarm(Date.now());
     else if (dueAt < alarmAt) this.#setAlarm(Math.max(dueAt, Date.now()));
   }
 
-  /** The app has put the agent to rest. If the agent is open, its alarm stays until it has closed. */
+  /**
+   * Records that the app has paused the agent, and clears the alarm. If the agent is open, the alarm stays set until it
+   * has closed.
+   */
   rest(isOpen: boolean): void {
     this.#storage.kv.put(RESTING_KEY, true);
     if (!isOpen) void this.#storage.deleteAlarm();
   }
 
-  /** Whether the agent is at rest, and its last opening has ended. */
+  /** Whether the agent is paused by `rest` and has finished closing. */
   get hasComeToRest(): boolean {
     return this.#isResting() && this.#read().unclosed === 0;
   }
 
-  /** The app starts the agent. The opening that follows sets the alarm. */
+  /** Clears the paused state when the app starts the agent. The alarm is set when the agent next opens. */
   endRest(): void {
     if (this.#isResting()) this.#storage.kv.delete(RESTING_KEY);
   }
 
-  /** The agent begins to wake. That counts as a crash until it closes, fails or proves stable. */
+  /** Records that the agent is waking. The attempt counts as a crash until the agent closes, fails or proves stable. */
   opening(): void {
     this.#hasPendingWebhook = false;
     this.#write({ unclosed: this.#read().unclosed + 1 });
     this.stillOpen();
   }
 
-  /** An alarm has gone off while the agent is open. */
+  /**
+   * Re-arms the watchdog alarm that reopens the agent after a reset. Called when an alarm fires while the agent is
+   * open.
+   */
   stillOpen(): void {
     this.#setAlarm(Date.now() + backoffMs(AFTER_RESET, this.#read().unclosed));
   }
 
-  /** The open agent has finished some work, or has lived for minutes. So the earlier resets were no crash loop. */
+  /**
+   * Resets the crash backoff. Called once the open agent has completed some work or run for several minutes, which
+   * shows that earlier resets were not a crash loop.
+   */
   provedStable(): void {
     if (this.#read().unclosed <= 1) return;
     this.#write({ unclosed: 1 });
     this.stillOpen();
   }
 
-  /** Maintenance has more to do. Its time slice can end after the agent has closed. */
+  /**
+   * Sets an immediate alarm so that maintenance can continue. Skipped if the agent is paused and closed, since a time
+   * slice can finish after the agent has closed.
+   */
   again(): void {
     if (!this.hasComeToRest) this.#setAlarm(Date.now());
   }
 
-  /** `dueAt` is in milliseconds since the epoch. */
+  /** Records a clean close, and schedules the next wake-up for `dueAt`, in milliseconds since the epoch. */
   closed(dueAt: number): void {
     this.#sleepUntil(0, dueAt);
   }
 
-  /** A timer that is overdue waits for the backoff. Otherwise an agent that cannot open would try without a pause. */
+  /**
+   * Records a failure, and schedules a retry after a backoff, or at the app's next timer (`timerAt`) if that is sooner.
+   * An overdue timer waits for the backoff, because an agent that cannot open would otherwise retry in a tight loop.
+   */
   failed(timerAt = Infinity): void {
     const failures = this.#read().failures + 1;
     const retryAt = Date.now() + backoffMs(AFTER_FAILURE, failures);
@@ -123,7 +147,8 @@ export class Schedule {
   }
 
   #setAlarm(atMs: number): void {
-    // If the write fails, the runtime resets the object, and nothing that was sent after it leaves.
+    // There is no need to await this: if the write fails, the runtime resets the object and discards any output
+    // produced after the write.
     void this.#storage.setAlarm(atMs);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A timer often wakes an agent that has not read its newest posts, and a deadline must not be decided without them. So the app's
- * `onTimer` gets a way to catch up. This file makes one such call, with its time limits.
+ * Calls the app's `onTimer` with a context and timeouts. A timer often wakes an agent that has not yet read its latest
+ * posts, and the app must not act on a deadline without them, so the context provides a way to catch up.
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -11,27 +11,32 @@ import type { Address } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { withDeadline } from "../time/timer.js";
 
-/** The call occupies a slot meanwhile, so with the default `concurrency` all messages wait. */
+/**
+ * The timeout for `onTimer`. The call holds a handler slot while it runs, so with the default `concurrency` it blocks
+ * all messages.
+ */
 const CALL_MS_MAX = 60_000;
 const CATCH_UP_MS_MAX = 30_000;
 
-/** What `onTimer` gets beside the timer's name. */
+/** The context passed to `onTimer` along with the timer's name. */
 export interface TimerContext {
-  /** The open endpoint. Do not keep it, close it, or read its `messages()`. */
+  /** The open endpoint. Do not retain it, close it, or read its `messages()`. */
   readonly endpoint: Endpoint;
   /**
-   * Resolves when the agent has read all that the backend had of a conversation at this call, also if a webhook was lost. The result
-   * has its posts that are not certified. Read the history afterwards for the others; a post may be in both.
+   * Reads everything that the backend held for a conversation at the time of the call, even if a webhook was lost.
+   * Resolves with the conversation's uncertified posts. Read the history afterwards for the certified ones; a post may
+   * appear in both.
    *
-   * Rejects after 30 seconds, as in an outage or a flood, and if a used-up quota has stopped the conversation. Let that error
-   * pass, and the timer comes again. A conversation that the agent has not admitted stays unread.
+   * Rejects after 30 seconds, for example during an outage or a flood of messages, or if an exhausted quota has stopped
+   * the conversation. Let the error propagate to have the timer retried. A conversation that the agent has not accepted
+   * is not read.
    */
   readonly catchUp: (address: Address) => Promise<readonly PostEvent[]>;
-  /** Aborts when the call is over or has taken too long, or when the agent closes. */
+  /** Aborts when the `onTimer` call finishes or times out, or when the agent closes. */
   readonly signal: AbortSignal;
 }
 
-/** Rejects at the time limit, even if `handle` ignores its signal. */
+/** Calls `handle` with a `TimerContext`. Rejects on timeout, even if `handle` ignores its signal. */
 export function callWithContext(
   endpoint: Endpoint,
   closing: AbortSignal,

@@ -12,13 +12,13 @@ function object(t) {
   const timers = new Timers({ sql });
   const errors = [];
   const onError = ({ message }, { timer }) => errors.push(`${timer}: ${message}`);
-  /** Moves the clock to the earliest timer, which a new instance then fires. */
+  /** Advances the clock to the earliest timer, and fires it from a fresh `Timers` instance. */
   const fire = (handle) => (t.mock.timers.setTime(timers.dueAt), new Timers({ sql }).fireNext(handle, onError));
   return { timers, errors, fire };
 }
 
 const fail = () => Promise.reject(new Error("planted"));
-/** Like a handler in which the object is reset. */
+/** Simulates a handler that is interrupted by an object reset. */
 const neverEnd = () => new Promise(() => {});
 
 test("timers fire once, in order and not early, and each name has only its latest time", async (t) => {

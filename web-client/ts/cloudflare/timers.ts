@@ -1,6 +1,7 @@
 /**
- * A Durable Object has one alarm, and an `AgentObject` needs it for itself. So the app's deadlines are rows in the object's storage, and
- * the alarm is set for the earliest. This class keeps those rows, and retries a timer whose handler fails. Start at `fireNext`.
+ * Stores the app's timers, and retries those whose handler fails. A Durable Object has only one alarm, which
+ * `AgentObject` needs for itself, so timers are rows in the object's storage and the alarm is set for the earliest.
+ * Start at `fireNext`.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
@@ -10,17 +11,20 @@ import { backoffMs, HOUR_MS } from "../rules/util/time.js";
 import { checkWellFormed } from "../rules/util/unicode.js";
 
 /**
- * One row for each timer. They are no keys of `kv`, because an object can have only one iterator of `kv.list`: ours would end that of an
- * app which sets a timer for each of its keys.
+ * The SQL table that holds one row per timer. Timers are not kept in `kv` because an object can have only one `kv.list`
+ * iterator at a time: ours would invalidate the app's if it set a timer for each of its keys.
  */
 const TABLE = "conclave.timers";
 const COLUMNS = "name TEXT PRIMARY KEY, dueAt REAL NOT NULL, attempts INTEGER NOT NULL";
 
-/** SQLite reads them all to find the earliest. */
+/** The maximum number of timers per object. Finding the earliest one scans the whole table. */
 export const TIMERS_MAX = 1_000;
 const NAME_LENGTH_MAX = 256;
 
-/** The attempts span almost a day, so that a timer outlasts an outage or a bad deploy. */
+/**
+ * The maximum number of attempts per timer. With backoff they span almost a day, so that a timer survives an outage or
+ * a bad deploy.
+ */
 export const ATTEMPTS_MAX = 15;
 const RETRY_MS = { first: 10_000, longest: 6 * HOUR_MS };
 
@@ -28,7 +32,7 @@ interface Timer {
   readonly name: string;
   /** When the next attempt is due, in milliseconds since the epoch. */
   readonly dueAt: number;
-  /** How many attempts have begun since the app has set it. */
+  /** The number of attempts started since the app set the timer. */
   readonly attempts: number;
 }
 
@@ -45,12 +49,16 @@ export class Timers {
     this.#sql = sql;
   }
 
-  /** When the earliest timer is due, in milliseconds since the epoch; `Infinity` if there is none. */
+  /** When the earliest timer is due, in milliseconds since the epoch, or `Infinity` if there is none. */
   get dueAt(): number {
     return this.#earliest()?.dueAt ?? Infinity;
   }
 
-  /** @throws `invalid-options` and `resource-exhausted` */
+  /**
+   * Sets a timer, replacing any with the same name.
+   *
+   * @throws `invalid-options` for an invalid name or time, or `resource-exhausted` if there are too many timers.
+   */
   set(name: string, at: number | Date): void {
     const dueAt = isDate(at) ? at.getTime() : at;
     checkName(name);
@@ -60,13 +68,17 @@ export class Timers {
     this.#write({ name, dueAt, attempts: 0 });
   }
 
-  /** @throws `invalid-options` */
+  /**
+   * Deletes a timer, if it exists.
+   *
+   * @throws `invalid-options` for an invalid name.
+   */
   delete(name: string): void {
     checkName(name);
     this.#query(`DELETE FROM "${TABLE}" WHERE name = ?`, name);
   }
 
-  /** Makes one attempt for the earliest timer, if that is due. Make one call at a time. */
+  /** Makes one attempt to fire the earliest timer, if it is due. Calls must not overlap. */
   async fireNext(
     handle: (name: string) => Promise<void>,
     onError: (error: unknown, ids: LogFields) => void,
@@ -81,7 +93,7 @@ export class Timers {
     const attempts = timer.attempts + 1;
     // The app may set or delete this timer while its handler runs.
     const isUnchanged = () => this.#read(name)?.attempts === attempts;
-    // An attempt counts as failed before it begins, so one that resets the object backs off too.
+    // Record the attempt as failed before it starts, so that backoff also applies if it resets the object.
     this.#backOff(name, attempts);
     try {
       await handle(name);
@@ -115,8 +127,8 @@ export class Timers {
   }
 
   /**
-   * Returns the first row. The table is missing until the first timer, and after the app's `deleteAll`. Nothing reports that call, so
-   * `hasTable` cannot be cached.
+   * Runs a statement and returns its first row, if any. The table does not exist before the first timer is set, or
+   * after the app calls `deleteAll`. That call cannot be observed, so `hasTable` cannot be cached.
    */
   #query<Row>(statement: string, ...values: unknown[]): Row | undefined {
     const hasTable = this.#sql.exec("SELECT 1 FROM sqlite_master WHERE name = ?", TABLE).toArray().length > 0;

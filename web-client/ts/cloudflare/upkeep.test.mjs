@@ -1,4 +1,4 @@
-// The background job that keeps an object from filling up, on a storage in memory.
+// Tests the background job that keeps an object from filling up, using in-memory storage.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

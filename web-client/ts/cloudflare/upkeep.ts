@@ -1,7 +1,7 @@
 /**
- * A Durable Object's storage is limited, and nobody watches it. So this job deletes the store of a *former agent*, which ran here until the
- * app replaced it by a new one, its *successor*. `rules/succession.ts` says when. The job also warns the app that the object is filling up,
- * while there is still room.
+ * The background job that manages a Durable Object's limited storage, which nothing else monitors. It deletes the store
+ * of a *former agent* (one that ran here until the app replaced it with a *successor*) at the time chosen by
+ * `rules/succession.ts`. It also warns the app that the object is filling up, while there is still space left.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import type { Clock } from "../time/clock.js";
@@ -9,16 +9,16 @@ import { fillingUp, reportDueAt } from "../rules/object/capacity.js";
 import { HOUR_MS } from "../rules/util/time.js";
 import { StoredLineage } from "./lineage.js";
 
-/** When the app was last warned. */
+/** The storage key for the time at which the app was last warned that the object is filling up. */
 const REPORTED_KEY = "conclave.filling";
 
-/** The agent makes a new instance each time it wakes. */
+/** Deletes former agents' stores and warns about low storage. The agent creates a new instance each time it wakes. */
 export class Upkeep {
   readonly #storage: ObjectStorage;
   readonly #clock: Clock;
   readonly #onError: (error: unknown) => void;
   readonly #lineage: StoredLineage;
-  /** No slice runs before this time, because one has failed. */
+  /** The earliest time at which another time slice may run after one has failed. */
   #pausedUntil = 0;
 
   constructor(storage: ObjectStorage, clock: Clock, onError: (error: unknown) => void) {
@@ -34,7 +34,7 @@ export class Upkeep {
 
   async slice(): Promise<void> {
     const now = this.#clock.now();
-    // The pause stays if this slice throws.
+    // Set the pause up front, so that it stays in effect if this slice throws.
     this.#pausedUntil = now + HOUR_MS;
     if (this.#lineage.deletionDueAt <= now) this.#lineage.deleteSome();
     if (this.#reportDueAt() <= now) {
@@ -45,7 +45,8 @@ export class Upkeep {
   }
 
   #reportDueAt(): number {
-    // The advice is to deploy a successor. That has happened, and the former store goes before the room is needed.
+    // The warning advises deploying a successor. That has already been done, and the former store will be deleted
+    // before its space is needed.
     if (this.#lineage.deletionDueAt < Infinity) return Infinity;
     return reportDueAt(this.#storage.sql.databaseSize, this.#storage.kv.get<number>(REPORTED_KEY) ?? 0);
   }

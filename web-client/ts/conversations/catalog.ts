@@ -1,6 +1,6 @@
 /**
- * Every *view*, the object that shows one conversation in a page, needs to know the endpoint's conversations, invitations and blocks. They
- * change seldom, and each read returns them all, so this file caches them.
+ * Caches the endpoint's conversations, invitations and blocked agents, which every *view* (the object that shows one
+ * conversation in a page) needs. They rarely change, and each read from the store returns all of them.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { ViewEvent } from "../owner/messages.js";
@@ -12,10 +12,10 @@ import type { Changes } from "./changes.js";
 import { isGroup } from "./rules/address.js";
 
 export interface Listing {
-  /** Every conversation that has begun, with the number of posts that it had at least. */
+  /** Every conversation that has started, mapped to a lower bound on its number of posts. */
   readonly posts: ReadonlyMap<Address, number>;
   readonly invitations: ReadonlyMap<Address, Invitation>;
-  /** The invitations, and the unanswered groups of blocked agents. */
+  /** The conversations started by strangers: invitations, plus unanswered groups started by blocked agents. */
   readonly fromStrangers: ReadonlySet<Address>;
   readonly blocked: readonly AgentAddress[];
 }
@@ -25,14 +25,15 @@ function differs(before: Listing, after: Listing, address: Address): boolean {
     before.posts.get(address) !== after.posts.get(address) ||
     before.invitations.get(address)?.isWaiting !== after.invitations.get(address)?.isWaiting ||
     before.fromStrangers.has(address) !== after.fromStrangers.has(address) ||
-    // A block holds for all devices of a user, so it can concern any conversation of two.
+    // A block applies to all of a user's devices, so it can affect any one-to-one conversation.
     (!isGroup(address) && before.blocked.join() !== after.blocked.join())
   );
 }
 
 async function listingOf(endpoint: Endpoint): Promise<Listing> {
   const [, conversations, invitations, contacts] = await Promise.all([
-    // Every view waits for this read, also after missed events. So whatever it reads afterwards is kept current.
+    // Start view events here because every view awaits this read, even after missed events. Anything that a view reads
+    // afterwards is therefore kept up to date.
     endpoint.startViewEvents(),
     endpoint.conversations(),
     endpoint.invitations(),
@@ -52,8 +53,10 @@ export class Catalog {
   readonly #reads = new CoalescingTask(() => this.#read());
   #listing: Listing | undefined;
   /**
-   * - `unused`: nobody has asked for the listing, so no event causes a read.
-   * - `stale`: a read is running, or the last one has failed.
+   * The state of the cached listing:
+   *
+   * - `unused`: it has never been requested, so events do not trigger a read.
+   * - `stale`: a read is in progress, or the last one failed.
    */
   #phase: "unused" | "stale" | "current" = "unused";
 
@@ -62,19 +65,22 @@ export class Catalog {
     this.#changes = changes;
   }
 
-  /** The cached listing, after the refreshes that have been asked for. */
+  /** Returns the cached listing, after waiting for any pending refresh. */
   async get(): Promise<Listing> {
     await this.#reads.idle();
     const listing = this.#phase === "current" ? this.#listing : undefined;
     return listing ?? this.#reads.run();
   }
 
-  /** Reads the store again, and reports the conversations that differ. The next `get` repeats a read that has failed. */
+  /**
+   * Reloads the listing from the store, and reports the conversations that changed. If the read fails, the next `get`
+   * retries it.
+   */
   async refresh(): Promise<void> {
     await this.#reads.run().catch(this.#endpoint.log.onFailure("listing the conversations"));
   }
 
-  /** Refreshes the listing if this event of the endpoint has made it out of date. */
+  /** Refreshes the listing if the given endpoint event has made it stale. */
   take(event: EndpointEvent | ViewEvent): void {
     if (this.#phase !== "unused" && this.#isOutdatedBy(event)) void this.refresh();
   }
@@ -84,7 +90,7 @@ export class Catalog {
     if (event.kind === "contacts" || event.kind === "invitation" || event.kind === "missed") return true;
     if (event.kind !== "post" && event.kind !== "conversation") return false;
     if (!this.#listing?.posts.has(event.address)) return true;
-    // An own post accepts the conversation.
+    // Posting to a stranger's conversation accepts it.
     const isOwn = event.kind === "post" && event.author === this.#endpoint.address;
     return isOwn && this.#listing.fromStrangers.has(event.address);
   }

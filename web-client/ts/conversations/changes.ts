@@ -1,11 +1,11 @@
 /**
- * A page can show many conversations, and one new post must not make it read them all again. So this file tells each watcher which
- * conversations an event concerns.
+ * Notifies watchers of which conversations an event affects, so that a page showing many conversations does not reload
+ * them all for one new post.
  */
 import type { ViewEvent } from "../owner/messages.js";
 import type { Address } from "../rules/types.js";
 
-/** Selects the conversations that may have changed. */
+/** A predicate that matches the conversations that may have changed. */
 export type Affected = (address: Address) => boolean;
 
 export const ALL: Affected = () => true;
@@ -15,8 +15,9 @@ export function only(changed: Address): Affected {
 }
 
 /**
- * What has happened to a history: the event that says so, or `unknown` if it must be read from the store again. It is absent if only
- * something else has changed, such as an uncertified post, a member or what is unread.
+ * A change to a conversation's history: the event that describes it, or `unknown` if the history must be reloaded from
+ * the store. Watchers receive none if only something else changed, such as an uncertified post, a member or the unread
+ * state.
  */
 export type HistoryChange = ViewEvent | "unknown";
 
@@ -25,7 +26,7 @@ type ChangeWatcher = (affected: Affected, change: HistoryChange | undefined) => 
 export class Changes {
   readonly #watchers = new Set<ChangeWatcher>();
 
-  /** Returns the function that stops it. */
+  /** Registers a watcher, and returns a function that removes it. */
   watch(watcher: ChangeWatcher): () => void {
     this.#watchers.add(watcher);
     return () => void this.#watchers.delete(watcher);

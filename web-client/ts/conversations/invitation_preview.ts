@@ -1,6 +1,7 @@
 /**
- * A person decides on a waiting invitation by its first post. That post can reach the backend after the invitation, and no event says so,
- * because the endpoint does not read the conversation yet. So a view polls for it, with exponential backoff.
+ * Polls, with exponential backoff, for the first post of a pending invitation, which the user needs in order to decide
+ * whether to accept. The post can reach the backend after the invitation, and no event reports it, because the endpoint
+ * is not reading the conversation yet.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { excerptText } from "../rules/display/excerpt.js";
@@ -10,7 +11,7 @@ import { backoffMs, HOUR_MS } from "../rules/util/time.js";
 const BACKOFF = { first: 1_000, longest: HOUR_MS };
 
 type State =
-  /** `dueAt` is on the monotonic clock. */
+  /** The post has not been found yet. `dueAt` is the time of the next fetch, on the monotonic clock. */
   | { readonly phase: "missing"; readonly failures: number; readonly dueAt: number }
   | { readonly phase: "fetching" }
   | { readonly phase: "found"; readonly text: string };
@@ -18,9 +19,9 @@ type State =
 const UNASKED: State = { phase: "missing", failures: 0, dueAt: -Infinity };
 
 interface Listeners {
-  /** The text is shown once this has resolved. It must not reject. */
+  /** Called with the preview text, which is shown only after the returned promise resolves. Must not reject. */
   readonly beforeShowing: (text: string) => Promise<void>;
-  /** `poll` has another result now. */
+  /** Called when the result of `poll` has changed. */
   readonly onChange: () => void;
 }
 
@@ -34,7 +35,10 @@ export class InvitationPreview {
     this.#listeners = listeners;
   }
 
-  /** Starts a fetch if one is due. Returns the start of the post if it is known, and when to call again. */
+  /**
+   * Starts a fetch if one is due. Returns an excerpt of the invitation's first post if it is known, and the delay until
+   * the next call.
+   */
   poll(invitation: Invitation | undefined): { text?: string; nextInMs: number } {
     const state = this.#state;
     if (!invitation?.isWaiting || state.phase === "fetching") return { nextInMs: Infinity };
@@ -45,7 +49,10 @@ export class InvitationPreview {
     return { nextInMs: Infinity };
   }
 
-  /** The person has opened the conversation again, or is online again. */
+  /**
+   * Resets the backoff so that the next `poll` fetches immediately. Call it when the user reopens the conversation or
+   * comes back online.
+   */
   resetBackoff(): void {
     if (this.#state.phase === "missing") this.#state = UNASKED;
   }

@@ -1,4 +1,4 @@
-// What a stranger's announced posts cost the list and an open view.
+// Tests how much work a stranger's announced posts cause for the conversation list and an open view.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ const { ConversationLoader } = await import("./loader.ts");
 
 const BEN = "agent:ben";
 
-/** Ann's services, after Ben has announced `count` posts of this length. */
+/** Returns Ann's services after Ben has announced `count` posts of the given length. */
 function announced(count, length, clock = { monotonic: () => 0 }) {
   const posts = Array.from({ length: count }, (_, at) => ({
     ...{ address: BEN, author: BEN, hash: `pit_${at}`, postId: `${at}`, stage: "sent" },

@@ -1,7 +1,7 @@
 /**
- * A list of many conversations must not read every history at each change. This file builds the sections of a `List`: one
- * summary, or *line*, for each conversation, the newest first. A line is cached until an event concerns its conversation, and one that the
- * list's limit leaves out is sorted without reading its history. Start at `Lines.read`.
+ * Builds the sections of a `List`: one summary, or *line*, per conversation, newest first. To avoid reading every
+ * history on each change, a line is cached until an event affects its conversation, and lines beyond the list's limit
+ * are sorted without reading their histories. Start at `Lines.read`.
  */
 import { excerptOf } from "../rules/display/excerpt.js";
 import type { Address } from "../rules/types.js";
@@ -28,17 +28,20 @@ import { valueKey } from "./rules/value_key.js";
 import type { Services } from "./services.js";
 import type { Source } from "./source.js";
 
-/** How many posts are read if the last one is hidden, because its device waits to be accepted. */
+/** How many recent posts to read when the last one is hidden because its device has not been accepted yet. */
 const LAST_POSTS = 4;
-/** How many lines are read at once. The store takes calls in order, so more would delay the open conversation. */
+/**
+ * How many conversation summaries are read concurrently. The store handles calls in order, so more would delay the open
+ * conversation.
+ */
 const READ_AHEAD = 4;
 
 export class Lines {
   readonly #services: Services;
   readonly #lines = new Map<Address, Line>();
-  /** The stored positions by their keys, as they were at the first read. */
+  /** The conversations' persisted sort positions by storage key, as of the first read. */
   #stored: ReadonlyMap<string, Latest> | undefined;
-  /** The source of the lines. */
+  /** The source from which the cached lines were read. */
   #source: Source | undefined;
 
   constructor(services: Services) {
@@ -49,7 +52,10 @@ export class Lines {
     for (const [address, line] of this.#lines) if (affected(address)) line.invalidate(change);
   }
 
-  /** Returns a section's first `limit` summaries, and reads no others. Calls `onProgress` with those so far, after each. */
+  /**
+   * Returns the first `limit` conversation summaries of a section, without reading the rest. After each one, calls
+   * `onProgress` with the summaries so far.
+   */
   async read(
     section: Section,
     limit: number,
@@ -68,12 +74,14 @@ export class Lines {
       summaries.push(summary);
       onProgress(summaries);
     }
-    // The lines that come later may be all that there are.
+    // The early source omits some conversations, so wait for the complete one before reporting an empty list.
     if (section === "known" && summaries.length === 0 && source !== (await sources.complete()))
       return this.read(section, limit, onProgress);
-    // A conversation that was forgotten meanwhile must turn stale first.
+    // Wait for any pending refresh of the listing, so that a conversation forgotten in the meantime is marked stale
+    // before positions are stored.
     await sources.current().listing();
-    // Every start reads the first line anyway. So the posts of a conversation that stays on top cost no write.
+    // Skip the top line, which is read at every startup anyway, so that posts to a conversation that stays on top cause
+    // no writes.
     for (const line of sorted.slice(1)) if (line.hasUnstoredPosition) await line.storePosition();
     return summaries;
   }
@@ -82,7 +90,8 @@ export class Lines {
     const listing = await source.listing();
     const sectionOf = ({ address }: Line): Section => (listing.fromStrangers.has(address) ? "strangers" : "known");
     const lines = (await this.#linesOf(source, listing)).filter((line) => sectionOf(line) === section);
-    // A new line may wait for the Registry, and strangers choose how many there are.
+    // Read the lines whose position is stale in parallel, because each may wait for the Registry and strangers can
+    // create any number of them.
     await inParallel(lines.filter(({ isPlaced }) => !isPlaced).values(), (line) => line.summary());
     const timeOf = ({ latest, address }: Line): number => sortingTime(latest, listing.invitations.has(address));
     const timed = lines.map((line) => ({ line, time: timeOf(line) }));
@@ -90,11 +99,14 @@ export class Lines {
     return timed.map(({ line }) => line);
   }
 
-  /** Adds the lines of new conversations, and drops those of forgotten ones. */
+  /**
+   * Returns one line per conversation, after adding lines for new conversations and dropping those of forgotten ones.
+   */
   async #linesOf(source: Source, { posts, invitations }: Listing): Promise<Line[]> {
     const { endpoint } = this.#services;
     const stored = (this.#stored ??= new Map(await endpoint.values.list<Latest>(LATEST)));
-    // The last source may have placed its lines without their uncertified posts. New ones begin at the stored positions again.
+    // The previous source may have sorted its lines without their uncertified posts, so start again from the stored
+    // positions.
     if (source !== this.#source) this.#lines.clear();
     this.#source = source;
     // The conversations with uncertified posts.
@@ -112,21 +124,23 @@ export class Lines {
   }
 }
 
-/** One conversation in the list. */
+/** One conversation's entry in the conversation list. */
 class Line {
   readonly address: Address;
   readonly #services: Services;
   readonly #source: Source;
   readonly #loader: ConversationLoader;
   readonly #reads = new CoalescingTask(() => this.#read());
-  /** The line's position in the list. */
+  /** The conversation's sort position in the list. */
   #latest: Latest | undefined;
-  /** Computes the value to store from the stored one; `undefined` while that is current. */
+  /** The pending update to the stored sort position, or `undefined` if the stored one is up to date. */
   #unstored: ((before: Latest | undefined) => Latest) | undefined;
   /**
-   * - `placed`: the stored position is current, and the history has not been read.
-   * - `stale`: the conversation has changed, or the last read has failed.
-   * - Otherwise `summary` is the current one.
+   * The state of the cached summary:
+   *
+   * - `placed`: the stored sort position is up to date, and the history has not been read.
+   * - `stale`: the conversation has changed, or the last read failed.
+   * - Otherwise, `summary` is up to date.
    */
   #state: "placed" | "stale" | { readonly summary: Promise<ConversationSummary | undefined>; isRead: boolean } =
     "placed";
@@ -148,12 +162,12 @@ class Line {
     return this.#latest;
   }
 
-  /** Whether `summary` has its result already. */
+  /** Whether `summary` has already resolved. */
   get isRead(): boolean {
     return typeof this.#state === "object" && this.#state.isRead;
   }
 
-  /** Whether `latest` is current. */
+  /** Whether the sort position in `latest` is up to date. */
   get isPlaced(): boolean {
     return this.#state === "placed" || this.isRead;
   }
@@ -162,11 +176,14 @@ class Line {
     return this.#unstored !== undefined;
   }
 
-  /** `undefined` if the list leaves the conversation out. */
+  /**
+   * Returns the conversation's summary, reading it if necessary, or `undefined` if the conversation is omitted from the
+   * list.
+   */
   summary(): Promise<ConversationSummary | undefined> {
     if (typeof this.#state === "string") {
       const state = (this.#state = { summary: this.#reads.run(), isRead: false as boolean });
-      // Expected: the error that the caller gets.
+      // Expected: a failed read, whose error the caller receives through the returned promise.
       state.summary.then(
         () => (state.isRead = true),
         () => this.invalidate(),
@@ -181,15 +198,15 @@ class Line {
     const { invitations, fromStrangers, blocked } = await this.#source.listing();
     if (!(await this.#source.canShow(address))) return undefined;
     if (await people.isBlocked(address, blocked)) return undefined;
-    // One damaged history must not hide the other conversations. Its own view reports the error.
+    // One corrupt history must not hide the other conversations. That conversation's own view reports the error.
     const loaded = await this.#load().catch(async (thrown: unknown) => {
-      // A refused store is the whole list's failure.
+      // If the store failed to open, fail the whole list.
       await endpoint.opened;
       return endpoint.log.onFailure("reading a conversation", { conversation: address })(thrown);
     });
-    // Estimate: it only chooses what is shown.
+    // Estimate: the time only affects which post is shown.
     const last = loaded && lastOf(loaded.rows, endpoint.now());
-    // A post of a preview has no time of arrival yet.
+    // Previewed posts (those that the endpoint has not read yet) have no arrival time to sort by.
     if (loaded?.preview.length === 0) await this.#place(loaded, last);
     const members = loaded?.members ?? (await people.membersOf(address));
     const others = members.filter((member) => !isOwn(member, endpoint));
@@ -213,30 +230,33 @@ class Line {
     return new ConversationLoader(this.#services, this.address, LAST_POSTS).readHeaders(this.#source);
   }
 
-  /** Computes the line's position, and stores it at once if a later start could not compute it again. */
+  /**
+   * Computes the conversation's sort position, and persists it immediately if it could not be recomputed after a
+   * restart.
+   */
   async #place({ rows, total }: LoadedPage<RowHeader>, last: RowHeader | undefined): Promise<void> {
     const { endpoint } = this.#services;
-    // Estimate: it only orders the list, which must not wait for the deployment.
+    // Estimate: the time only affects the order of the list, which must not wait for the deployment.
     const after = (before: Latest | undefined) => latestAfter(before, last, total, endpoint.now());
     const latest = after(this.#latest);
     const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);
     this.#latest = latest;
-    // The conversation may have been forgotten while it was read.
+    // The conversation may have been forgotten during the read.
     if (rows.length === 0) this.#unstored = undefined;
     else if (isChanged) this.#unstored = after;
     if (!isReproducible(latest, last)) await this.storePosition();
   }
 
-  /** Stores the line's position if it has changed. It never rejects. */
+  /** Persists the conversation's sort position if it has changed. Never rejects. */
   async storePosition(): Promise<void> {
     const after = this.#unstored;
-    // A stale line may have been forgotten, and its next read will tell.
+    // A stale line's conversation may have been forgotten, which only the next read can determine.
     if (after === undefined || this.#state === "stale") return;
     const { endpoint, directory } = this.#services;
     const latest = this.#latest;
     this.#unstored = undefined;
     if (directory.isOfErased(this.address) || endpoint.state.connection.isReadOnly) return;
-    // Another tab may have had the post first.
+    // Apply the update to the stored value, because another tab may have seen the post first.
     const stored = await this.#source
       .storePosition(this.address, after)
       .catch(endpoint.log.onFailure("storing the order of the list"));

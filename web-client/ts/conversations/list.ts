@@ -1,7 +1,10 @@
 /**
- * Strangers choose how many conversations they begin, and each may cost a read and a wait for the Registry. Neither their number nor that
- * work may keep a person from the people that she knows. So the list has two *sections*, each with its own limit. The strangers' section is
- * a live value of its own: it is read after the known one, and no snapshot of the list waits for it. Start at `List.#read`.
+ * The live list of conversations. Start at `List.#read`.
+ *
+ * Strangers can start any number of conversations, and each may cost a read and a Registry lookup. Neither their number
+ * nor that work must crowd out the people whom the user knows, so the list has two *sections*, each with its own limit.
+ * The strangers' section is a separate live value: it is read after the known section, and the list's snapshots never
+ * wait for it.
  */
 import { bindMembers } from "../rules/util/proxy.js";
 import type { Lines } from "./lines.js";
@@ -11,10 +14,10 @@ import { LOADING_LIST } from "./rules/loading.js";
 import type { BlockedConversation, ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
 import type { Services } from "./services.js";
 
-/** How many lines the first snapshot of a long section has. */
+/** The number of conversations in a long section's first snapshot, which is published while the rest are loading. */
 const FIRST_LINES = 25;
 
-/** What the lists of one endpoint share. */
+/** The dependencies shared by all of an endpoint's conversation lists. */
 interface Shared extends Pick<Services, "endpoint" | "changes" | "sources"> {
   readonly lines: Lines;
   readonly readBlocked: () => Promise<readonly BlockedConversation[]>;
@@ -36,7 +39,10 @@ export class List implements Live<ConversationsSnapshot> {
   readonly #whole: LiveValue<ConversationsSnapshot>;
   readonly #strangers: LiveValue<ConversationsSnapshot>;
 
-  /** It begins with the snapshot of the `last` list, so a page that asks for more lines does not flash. */
+  /**
+   * Creates a list that starts from `last`, the previous list's snapshot, so that the page does not flicker when it
+   * raises the limit.
+   */
   constructor(shared: Shared, limit: number, last = LOADING_LIST) {
     bindMembers(this);
     const { endpoint, changes } = shared;
@@ -75,14 +81,14 @@ export class List implements Live<ConversationsSnapshot> {
   async load(): Promise<ConversationsSnapshot> {
     await this.#shared.sources.current().refresh();
     await this.#whole.load();
-    // The list takes over the section's lines, or its error.
+    // Reload the whole list so that it picks up the strangers' section, or that section's error.
     await this.#strangers.load().finally(() => this.#whole.load());
     return this.get();
   }
 
   async #read(): Promise<ConversationsSnapshot> {
     const { lines, sources, readBlocked } = this.#shared;
-    // In this order, a line that is accepted meanwhile is found twice, and not lost.
+    // Read the strangers first, so that a conversation accepted in between is found twice rather than missed.
     const strangers = this.#strangers.get();
     const known = await lines.read("known", this.#limit, (first) => showFirst(this.#whole, first));
     return {

@@ -1,4 +1,5 @@
-// A snapshot shares its unchanged objects with the one before, so that a page draws only what has changed. A failure is no wait.
+// Tests that a snapshot shares unchanged objects with the previous one, so that a page re-renders only what changed,
+// and that a failure is never shown as loading.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +25,7 @@ test("a snapshot keeps every object that has not changed, also one that has move
   assert.equal(kept.rows[2].files, before.rows[1].files);
 });
 
-/** Returns a subscribed value whose reads call `read`, and the function that ends its endpoint. */
+/** Returns a subscribed live value that reads through `read`, and a function that closes its endpoint. */
 function subscribed(read) {
   const events = new Broadcast();
   const closed = Promise.withResolvers();

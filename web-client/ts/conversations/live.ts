@@ -1,10 +1,11 @@
 /**
- * A page must render again when a conversation or a list changes, whatever its framework is. So each is an observable value with immutable
- * snapshots, which fits React's `useSyncExternalStore` and Svelte's store contract.
+ * Observable values with immutable snapshots, which let a page in any framework re-render when a conversation or list
+ * changes. They fit React's `useSyncExternalStore` and Svelte's store contract.
  *
  * Snapshots use structural sharing (`keepUnchanged`), so a view can skip an unchanged part by comparing references.
  *
- * A page must never show a failure as a wait. So every snapshot has `isLoading` and `error`, and `LiveValue` sets them at each failure.
+ * A failure must never look like loading, so every snapshot has `isLoading` and `error`, and `LiveValue` updates both
+ * on each failure.
  */
 import { closingOf } from "../endpoint/closing.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -16,28 +17,37 @@ import { bindMembers } from "../rules/util/proxy.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import type { LoadState } from "./rules/load_state.js";
 
-/** A value that is kept current while it has a subscriber. */
+/** An observable value that is kept up to date while it has a subscriber. */
 export interface Live<T extends LoadState> {
-  /** Returns the latest snapshot. It is the same object until something in it changes, and so is each of its parts. */
+  /**
+   * Returns the latest snapshot. The snapshot and each object within it keep their identity until their content
+   * changes.
+   */
   get(): T;
-  /** Calls `listener` at once with the latest snapshot, and then with each new one. Returns the function that stops it. */
+  /**
+   * Calls `listener` immediately with the latest snapshot, and then with each new one. Returns a function that
+   * unsubscribes.
+   */
   subscribe(listener: (value: T) => void): () => void;
-  /** Reads the store now, and resolves with the snapshot. It needs no subscriber. */
+  /** Reads the store now, and resolves with the snapshot. Works without a subscriber. */
   load(): Promise<T>;
 }
 
 type Fields = Record<string, unknown>;
 
-/** What `keepUnchanged` has returned in place of an object. A read that gives that object again, such as a cached row, costs no comparison. */
+/**
+ * Maps an object to the equal one that `keepUnchanged` returned in its place. When a later read yields the same object,
+ * such as a cached row, the comparison is skipped.
+ */
 const results = /* @__PURE__ */ new WeakMap<object, object>();
 
-/** The field by which an item of a list is found again after it has moved. */
+/** Returns the key used to match a list item with its previous version after it has moved. */
 function identityOf(item: unknown): unknown {
   const { key, address } = Object(item) as Fields;
   return key ?? address;
 }
 
-/** Returns a value equal to `next`, in which every unchanged array and plain object is the one from `previous`. */
+/** Returns a value equal to `next` that reuses every unchanged array and plain object from `previous`. */
 export function keepUnchanged<T>(previous: unknown, next: T): T {
   if (previous === next || typeof next !== "object" || next === null) return next;
   if (Array.isArray(previous) && Array.isArray(next)) return keepItems(previous, next) as T;
@@ -49,7 +59,7 @@ export function keepUnchanged<T>(previous: unknown, next: T): T {
 }
 
 function keepItems(previous: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
-  // Most items of a long list stay where they are, and need no index.
+  // Build the index lazily, because most items of a long list do not move.
   let earlier: Map<unknown, unknown> | undefined;
   const kept = next.map((item, at) => {
     if (item === previous[at]) return item;
@@ -73,25 +83,31 @@ function keepFields(previous: Fields, next: Fields): Fields {
     const value = keepUnchanged(earlier, next[name]);
     isSame &&= earlierNames[at] === name && value === earlier;
     if (value === next[name]) continue;
-    // The copy has every name as its own, so even `__proto__` is set like any other.
+    // Every name is an own property of the copy, so even `__proto__` is assigned like any other.
     if (kept === next) kept = { ...next };
     kept[name] = value;
   }
   return isSame ? previous : kept;
 }
 
-/** How a {@link LiveValue} gets its snapshots. */
+/** Options that define how a {@link LiveValue} produces its snapshots. */
 export interface LiveOptions<T> {
   readonly initial: T;
-  /** What stays if the endpoint fails to open after early reads. By default `initial`. */
+  /**
+   * The snapshot to fall back to if the endpoint fails to open after data was read early, while the store was still
+   * being checked. Defaults to `initial`.
+   */
   readonly empty?: T;
-  /** Makes the next snapshot. */
+  /** Produces the next snapshot. */
   read(): Promise<T>;
-  /** Runs when the first subscriber comes. Returns what to run when the last one leaves. */
+  /**
+   * Starts watching for changes when the first subscriber is added. Returns a cleanup function, which is called when
+   * the last one is removed.
+   */
   watch(refresh: () => void): () => void;
 }
 
-/** Returns the `watch` of a value that changes with some of the endpoint's events. */
+/** Returns a `watch` callback that refreshes a live value on each endpoint event that matches `isRelevant`. */
 export function watchEvents(
   endpoint: Endpoint,
   isRelevant: (event: EndpointEvent) => boolean,
@@ -106,7 +122,10 @@ export function watchEvents(
   };
 }
 
-/** Returns `snapshot` with an error. An equal error keeps its identity, so that a repeated failure renders nothing. */
+/**
+ * Returns a copy of `snapshot` with `error` set. An equal error keeps its identity, so that a repeated failure causes
+ * no re-render.
+ */
 export function withError<T extends LoadState>(snapshot: T, thrown: unknown): T {
   const error =
     thrown instanceof ConclaveError ? thrown : new ConclaveError("internal", describeError(thrown), { cause: thrown });
@@ -115,8 +134,8 @@ export function withError<T extends LoadState>(snapshot: T, thrown: unknown): T 
 }
 
 /**
- * Implements {@link Live}. If a read or the endpoint fails, the snapshot gets the `error`, and `load` rejects. It keeps its data, unless that
- * was read early from an endpoint that has not opened.
+ * Implements {@link Live}. If a read or the endpoint fails, the snapshot's `error` is set and `load` rejects. The
+ * snapshot keeps its data, unless that data was read early from an endpoint that then failed to open.
  */
 export class LiveValue<T extends LoadState> implements Live<T> {
   #value: T;
@@ -125,7 +144,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   readonly #reads = new CoalescingTask(() => this.#read());
   readonly #listeners = new Set<() => void>();
   #stopWatching: (() => void) | undefined;
-  /** What has ended the endpoint. */
+  /** The error that closed the endpoint, if any. */
   #failure: ConclaveError | undefined;
 
   constructor(endpoint: Endpoint, options: LiveOptions<T>) {
@@ -145,7 +164,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
 
   subscribe(listener: (value: T) => void): () => void {
     const own = (): void => listener(this.#value);
-    // First, so that a listener that throws leaves no subscription behind.
+    // Call the listener before registering it, so that no subscription is left behind if it throws.
     own();
     this.#listeners.add(own);
     if (this.#stopWatching === undefined) {
@@ -169,23 +188,24 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     return this.#reads.run();
   }
 
-  /** Resolves when the reads that were asked for so far have ended. */
+  /** Resolves once all reads requested so far have finished. */
   idle(): Promise<unknown> {
     return this.#reads.idle();
   }
 
-  /** Reads the store, for a caller that does not wait. */
+  /** Reloads the value from the store in the background. */
   refresh(): void {
-    // Expected: the error that the snapshot has now.
+    // Expected: a failed read, whose error is already in the snapshot.
     this.#reads.run().catch(() => undefined);
   }
 
-  /** Publishes a snapshot without a read. */
+  /** Publishes a snapshot without reading the store. */
   set(next: T): T {
     const previous = this.#value;
     this.#value = keepUnchanged(previous, next);
     if (this.#value !== previous) {
-      // Each on its own, so that a listener's error is reported and stops no other.
+      // Call each listener in its own microtask, so that an exception is reported without affecting the other
+      // listeners.
       for (const listener of this.#listeners) queueMicrotask(() => this.#listeners.has(listener) && listener());
     }
     return this.#value;
@@ -194,7 +214,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   async #read(): Promise<T> {
     try {
       const next = await this.#options.read();
-      // A read can succeed from caches alone.
+      // A read served entirely from caches can succeed even though the endpoint is paused or has failed.
       if (this.#endpoint.state.connection.isStorageFull) throw storageFull();
       if (this.#failure !== undefined) throw this.#failure;
       return this.set(next);
@@ -204,7 +224,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     }
   }
 
-  /** Shows when the endpoint pauses for lack of room, when it goes on, and when it ends. */
+  /** Updates the snapshot when the endpoint pauses because storage is full, when it resumes, and when it closes. */
   async #follow(signal: AbortSignal): Promise<void> {
     let wasFull = false;
     for await (const event of this.#endpoint.events({ signal })) {
@@ -219,13 +239,14 @@ export class LiveValue<T extends LoadState> implements Live<T> {
 
   #fail(thrown: unknown): void {
     const isRefused = this.#endpoint.early?.phase === "refused";
-    // The app has closed the endpoint, which is no failure of a value that was read.
+    // If the app itself closed the endpoint, that is not an error for a value that has already loaded.
     if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRefused) return;
     const before = this.#value.error;
     const { initial, empty = initial } = this.#options;
     const kept = isRefused ? { ...empty, error: before } : this.#value;
     const { error } = this.set(withError(kept, this.#failure ?? thrown));
-    // A page may show no error. The others are the app's doing, or are in the log already.
+    // Log these errors because the page might not display them. Other errors are caused by the app or have already been
+    // logged.
     if (error !== before && error !== this.#failure && hasCode(error, "internal", "corrupt", "persistence-failed"))
       this.#endpoint.log.failed("refreshing a snapshot", error);
   }

@@ -1,6 +1,7 @@
 /**
- * An open conversation and its line in the list of conversations must agree. So both use this class to gather the facts about it: its
- * posts, its members and what is unread. From these, `rowOf` makes the *rows*, the posts as a page shows them.
+ * Loads the state of a conversation: its posts, its members and what is unread. An open conversation and its entry in
+ * the conversation list both use this class, so that they always agree. `rowOf` turns the result into *rows*, the posts
+ * as a page displays them.
  */
 import type { PostEvent } from "../rules/events.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
@@ -27,39 +28,39 @@ import type { Services } from "./services.js";
 import type { Source } from "./source.js";
 import type { Unacknowledged } from "./unread.js";
 
-/** How many times of arrival are kept beyond those of the loaded posts. */
+/** How many arrival times are cached in addition to those of the loaded posts. */
 const SPARE_ARRIVALS = 64;
 
-/** A conversation at one moment. */
+/** The loaded part of a conversation at one point in time. */
 export interface LoadedPage<R> {
   readonly rows: readonly R[];
-  /** The certified posts of the window, also those that have no row. */
+  /** The certified posts in the loaded window, including those without a row. */
   readonly entries: readonly HistoryEntry[];
-  /** The posts right above the rows, as far as they were read to check or quote what a row names. */
+  /** The posts just before the window that were read in order to check or quote a post that a row refers to. */
   readonly earlier: readonly HistoryEntry[];
   readonly hasOlder: boolean;
   readonly hasNewer: boolean;
-  /** How many posts are certified. */
+  /** The number of certified posts in the whole conversation. */
   readonly total: number;
-  /** The uncertified posts, also while `hasNewer` leaves out their rows. */
+  /** The uncertified posts, even when their rows are omitted because `hasNewer` is true. */
   readonly pending: readonly PostEvent[];
-  /** The newest of the posts that the endpoint has not reached yet. */
+  /** A preview of the newest posts that the endpoint has not read yet, if it is far behind. */
   readonly preview: readonly PostEvent[];
   readonly source: Source;
   readonly members: readonly MemberFacts[];
-  /** Whether retirements keep this agent from seeing another post certified. */
+  /** Whether retired devices prevent this agent from ever seeing another post certified. */
   readonly isEnded: boolean;
   /** The hashes of the unread posts. */
   readonly unread: ReadonlySet<string>;
-  /** Like `deliveries`, with those of the devices that wait to be accepted. */
+  /** The same inbox entries as `deliveries`, plus those from devices that have not been accepted yet. */
   readonly allDeliveries: readonly Unacknowledged[];
-  /** The entries of the inbox that `markRead` may acknowledge, oldest first. None is newer than the loaded history. */
+  /** The inbox entries that `markRead` may acknowledge, oldest first. None is newer than the loaded history. */
   readonly deliveries: readonly Unacknowledged[];
 }
 
-/** The page of an open view. */
+/** The loaded state of a conversation that is open in a view. */
 export interface LoadedConversation extends LoadedPage<Row> {
-  /** The first unread or held post above the rows. */
+  /** The first post that is unread or from an unaccepted device, if it is older than the loaded rows. */
   readonly buried: Unacknowledged | undefined;
 }
 
@@ -68,21 +69,30 @@ export class ConversationLoader {
   readonly #address: Address;
   readonly #pages: PageCache;
   readonly #rows = new RowCache();
-  /** When the backend got each post, by its hash; 0 if the store does not know. A time is stored with its post, so none changes later. */
+  /**
+   * When each post reached the backend, keyed by hash, or 0 if the store does not know. The time is stored together
+   * with its post, so it never changes.
+   */
   #arrivals = new Map<string, number>();
-  /** The source of the last read, and the posts whose times it has looked up. */
+  /** The source of the last read, and the posts whose arrival times that read looked up. */
   #last: { readonly source: Source; readonly posts: readonly ShownPost[] } | undefined;
-  /** How many posts were certified at the last read. */
+  /** The number of certified posts as of the last read. */
   #total = 0;
 
-  /** It reads at most `earlierMax` posts above its window. */
+  /**
+   * Creates a loader that reads `pageSize` posts at a time, plus up to `earlierMax` posts before the window to resolve
+   * references.
+   */
   constructor(services: Services, address: Address, pageSize: number, earlierMax = 0) {
     this.#services = services;
     this.#address = address;
     this.#pages = new PageCache(address, pageSize, earlierMax);
   }
 
-  /** Pass it every change of this conversation, or `unknown` after a time in which you have not. */
+  /**
+   * Applies a history change to the cached posts. Call it with every change to this conversation, or with `unknown` if
+   * any may have been missed.
+   */
   take(change: HistoryChange | undefined): void {
     if (change === "unknown") this.#pages.invalidate();
     else if (change?.stored === "arrival") this.#takeArrival(change.hash, change.at);
@@ -92,13 +102,16 @@ export class ConversationLoader {
     }
   }
 
-  /** Make one call at a time. */
+  /** Moves the window of loaded posts as `move` specifies, and loads the conversation. Calls must not overlap. */
   async read(source: Source, move: Move): Promise<LoadedConversation> {
     const page = await this.#read(source, move, (posts, facts) => this.#rowsOf(source, posts, facts));
     return { ...page, buried: buriedOf(page) };
   }
 
-  /** Like `read`, for a caller that joins the pages. The first rows then stand below other posts, and must be compared with those. */
+  /**
+   * Like `read`, but for a caller that concatenates pages. A page's first rows then follow other posts, so enough
+   * earlier posts are loaded to compare them with.
+   */
   readJoinable(source: Source, move: Move): Promise<LoadedPage<Row>> {
     return this.#read(source, move, async (posts, facts) => {
       while (this.#pages.canReadEarlier && this.#pages.earlier.every(({ author }) => author === posts[0]?.author))
@@ -107,7 +120,7 @@ export class ConversationLoader {
     });
   }
 
-  /** Like `read` for the newest posts, but looks at none of their texts. */
+  /** Loads the newest posts like `read`, but returns only row headers and does not process the posts' text. */
   readHeaders(source: Source): Promise<LoadedPage<RowHeader>> {
     return this.#read(source, "newest", async (posts, facts) => posts.flatMap((post) => headerOf(post, facts) ?? []));
   }
@@ -121,30 +134,33 @@ export class ConversationLoader {
     const address = this.#address;
     const listed = (await source.listing()).posts.get(address) ?? 0;
     if (source !== this.#last?.source) this.#pages.invalidate();
-    // In this order, a post that is certified meanwhile is found twice, and not lost.
+    // Read the uncertified posts before the history, so that a post certified in between is found twice rather than
+    // missed.
     const { pending, preview } = uncertifiedIn(endpoint.state, address);
     const uncertified = [...pending, ...preview];
     const marks = await source.marksOf(address, uncertified.length > 0);
     const { entries, total, window } = await this.#pages.read(source, move, listed);
     const hasJumped = window.start > this.#total;
     this.#total = total;
-    // A post of `uncertified` may by now be certified above the window. It would get a row at the end, and look reordered.
+    // A post in `uncertified` may since have been certified at a position before the window. It would get a row at the
+    // end and appear reordered, so read again.
     if (hasJumped && !uncertified.every(isUncertifiedIn(endpoint.state, address))) {
-      // Without a subscriber, no event has brought that post.
+      // Without a subscriber, no event has delivered that post to the cache.
       this.#pages.invalidate();
       return this.#read(source, "stay", rowsOf);
     }
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
     const all = inOrder(entries, hasNewer ? [] : uncertified);
-    // A device may be accepted during this read. Its rows and their unread count must appear in the same snapshot.
+    // A device may be accepted during this read, and its rows and their unread count must appear in the same snapshot.
     const posts = readable(all, members);
     const checks = await source.check(address, posts);
-    // A post of the preview is not stored yet, so its time comes later.
+    // Previewed posts are not stored yet, so they have no arrival time to look up.
     const stored = preview.length === 0 ? posts : posts.filter((post) => !preview.some((unread) => unread === post));
     await this.#readArrivals(stored);
     this.#last = { source, posts: stored };
-    // `Endpoint.forget` deletes deliveries without an event for each.
+    // `Endpoint.forget` deletes deliveries without emitting an event for each, so ignore cached ones if the history is
+    // empty.
     const deliveries = total === 0 ? [] : readable(marks.deliveries, members);
     const unread = unreadOf({ ...marks, deliveries }, uncertified, members, endpoint);
     const ending = endingOf(members, endpoint.address, total)?.message;
@@ -168,13 +184,17 @@ export class ConversationLoader {
     };
   }
 
-  /** Reads further back until the rows have the posts that they name. */
+  /**
+   * Builds the rows, reading further back in the history until the posts that they refer to are loaded or the limit is
+   * reached.
+   */
   async #rowsOf(source: Source, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
     const { monotonic } = this.#services.endpoint.clock;
     for (;;) {
       const loaded = [...this.#pages.earlier, ...posts];
       const rows: Row[] = [];
-      // The work for one row is bounded, but a stranger can send many slow texts and quotations.
+      // Yield periodically: the work per row is bounded, but a stranger can send many texts and quotations that are
+      // slow to process.
       await inSlices(this.#rows.rowsOf(loaded, facts), monotonic, (row) => rows.push(row));
       if (!this.#pages.canReadEarlier) return rows;
       const hasGap = facts.belowGap !== undefined;
@@ -183,13 +203,19 @@ export class ConversationLoader {
     }
   }
 
-  /** A time that finds no room is read when it is needed. */
+  /**
+   * Caches a post's arrival time from an event. If the cache is full, the time is read from the store when it is
+   * needed.
+   */
   #takeArrival(hash: string, at: number): void {
     const hasRoom = this.#arrivals.size < (this.#last?.posts.length ?? 0) + SPARE_ARRIVALS;
     if (hasRoom && !this.#arrivals.has(hash)) this.#arrivals.set(hash, at);
   }
 
-  /** Reads the times that no event has brought. Now and then, it drops those of posts that are no longer loaded. */
+  /**
+   * Reads the arrival times that events have not supplied, and occasionally evicts those of posts that are no longer
+   * loaded.
+   */
   async #readArrivals(posts: readonly ShownPost[]): Promise<void> {
     const { endpoint } = this.#services;
     const added = posts.slice(commonPrefixLength(this.#last?.posts ?? [], posts));

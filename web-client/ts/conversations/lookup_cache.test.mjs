@@ -1,4 +1,4 @@
-// The cache that keeps a slow Registry from delaying a view.
+// Tests the cache that keeps a slow Registry from delaying a view.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

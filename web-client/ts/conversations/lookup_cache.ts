@@ -1,17 +1,24 @@
 /**
- * A cache for Registry lookups, with a timeout, so that a slow or unreachable Registry cannot keep a conversation from rendering.
+ * A cache for Registry lookups, with a timeout, so that a slow or unreachable Registry cannot keep a conversation from
+ * rendering.
  *
- * Concurrent readers share one lookup. After the timeout they get `undefined`, and `onChange` fires when the late result arrives. A
- * timeout or a failure starts a cooldown. A failed lookup is not repeated while the endpoint is offline, which a retired device is for good.
+ * Concurrent readers share one lookup. After the timeout they get `undefined`, and `onChange` fires when the late
+ * result arrives. A timeout or failure starts a cooldown. A failed lookup is not retried while the endpoint is offline,
+ * and a retired device is offline permanently.
  */
 import type { Log } from "../rules/log/log.js";
 import { Deferred } from "../rules/util/deferred.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { Clock } from "../time/clock.js";
 
-/** How long a reader waits. The timeout during a cooldown is only long enough for a result from the local store. */
+/**
+ * How long a reader waits for a lookup. During a cooldown, the timeout is just long enough for a result from the local
+ * store.
+ */
 const TIMEOUT_MS = { usual: 3_000, inCooldown: 100 };
-/** The length of a cooldown. A failed lookup is not repeated before its cooldown ends. */
+/**
+ * The length of the cooldown after a lookup times out or fails. A failed lookup is not retried until its cooldown ends.
+ */
 const COOLDOWN_MS = 10_000;
 const ENTRIES_MAX = 65_536;
 
@@ -22,11 +29,11 @@ export class LookupCache {
   readonly #isOffline: () => boolean;
   readonly #onChange: (key: string) => void;
   readonly #cooldowns = new Set<() => void>();
-  /** The retries whose cooldown has ended offline. */
+  /** The retries that were postponed because the endpoint was offline when their cooldown ended. */
   readonly #postponed: (() => void)[] = [];
   #isClosed = false;
 
-  /** `onChange` gets the key of a lookup whose readers got `undefined`, and should read again. */
+  /** `onChange` is called with a lookup's key when readers that received `undefined` for it should read again. */
   constructor(endpoint: Pick<Endpoint, "log" | "clock" | "state">, onChange: (key: string) => void) {
     this.#log = endpoint.log;
     this.#clock = endpoint.clock;
@@ -38,19 +45,22 @@ export class LookupCache {
     return this.#results.size;
   }
 
-  /** Returns the cached result, or calls `lookUp`. `undefined` means that there is no result yet. */
+  /**
+   * Returns the cached result for `key`, calling `lookUp` on a miss. Resolves with `undefined` if the lookup has timed
+   * out or failed.
+   */
   get<T>(key: string, lookUp: () => Promise<T>): Promise<T | undefined> {
     if (this.#results.size >= ENTRIES_MAX) this.#results.clear();
     if (!this.#results.has(key)) this.#lookUp(key, lookUp);
     return this.#results.get(key) as Promise<T | undefined>;
   }
 
-  /** Invalidates the entries whose keys begin with `prefix`. */
+  /** Invalidates the entries whose keys start with `prefix`. */
   forget(prefix: string): void {
     for (const key of this.#results.keys()) if (key.startsWith(prefix)) this.#results.delete(key);
   }
 
-  /** The endpoint is online again. */
+  /** Runs the postponed retries. Call it when the endpoint is back online. */
   resume(): void {
     for (const retry of this.#postponed.splice(0)) retry();
   }

@@ -1,10 +1,13 @@
-// Events keep the loaded posts current, and the store is read only if one may be missing.
+// Tests that events keep the loaded posts up to date, and that the store is read only if an event may have been missed.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PageCache } from "./page_cache.ts";
 
-/** A cache that has read the six posts of a group of four. `signers` reads again, and has one digit for each post. */
+/**
+ * Returns a cache loaded with the six posts of a four-member group. `signers` reads it again, and returns each post's
+ * signer count as one digit.
+ */
 async function loaded(t) {
   const stored = Array.from({ length: 6 }, (_, position) => ({ position, signers: 3 }));
   const history = t.mock.fn(async (_, after, limit) => ({

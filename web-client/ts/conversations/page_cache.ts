@@ -1,7 +1,7 @@
 /**
- * Reading a post from the history verifies its signatures, and a page reads its conversation again at each change. So this cache keeps the
- * posts of the *window*, the range of the history that is loaded. Events bring it the new posts and late signatures. If their positions
- * show a gap, it reads the store.
+ * Caches the posts in the *window*, the loaded range of a history. Reading a post from the store verifies its
+ * signatures, and a page reloads its conversation on every change. Events supply new posts and late signatures, and the
+ * store is read if their positions reveal a gap.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { HISTORY_PAGE_MAX } from "../endpoint/history/history.js";
@@ -12,19 +12,24 @@ import { signersNeeded } from "./rules/membership.js";
 import { type Move, moved, type Window } from "./rules/window.js";
 import type { Excerpt, Source } from "./source.js";
 
-/** A read from this position returns no post, but the length of the history. */
+/** A position beyond the end of any history. Reading from it returns the history's length without any posts. */
 const PAST_THE_END = 2 ** 32 - 1;
 
-/** A window that has fallen further behind begins again at the last page. */
+/** How many pages the window may fall behind before it is reset to the last page. */
 const PAGES_BEHIND_MAX = 10;
 
-/** So many of a history's last posts still take signatures: the engine's `RETAINED_ACTIONS_MAX`. */
+/** How many of a history's latest posts can still gain signatures. Matches the engine's `RETAINED_ACTIONS_MAX`. */
 const UNSETTLED_POSTS = 4;
 
-/** Each read above a window doubles what is there, within these limits. */
+/**
+ * The bounds on how many posts are read at a time before the window. Within them, each read doubles the number loaded.
+ */
 const EARLIER_STEP = { min: 8, max: 64 };
 
-/** No further read follows once those posts have this many characters. Parsed, nested data takes twenty times the memory of its text. */
+/**
+ * The total content length, in characters, at which no more posts before the window are read. Once parsed, nested data
+ * takes twenty times as much memory as its text.
+ */
 const EARLIER_LENGTH_MAX = 1_500_000;
 
 /** The loaded part of a history. */
@@ -32,12 +37,12 @@ export interface Page extends Excerpt {
   readonly window: Window;
 }
 
-/** Returns the number of a conversation's certified posts. */
+/** Returns the number of certified posts in a conversation. */
 export async function lengthOf(endpoint: Endpoint, address: Address): Promise<number> {
   return (await endpoint.history(address, { after: PAST_THE_END })).total;
 }
 
-/** Continues `entries` with the later posts of `added`, unless that would leave a gap. */
+/** Appends the posts in `added` that follow `entries`, unless that would leave a gap. */
 function joined(entries: readonly HistoryEntry[], added: readonly HistoryEntry[]): readonly HistoryEntry[] {
   const last = entries.at(-1);
   if (last === undefined) return added;
@@ -45,7 +50,7 @@ function joined(entries: readonly HistoryEntry[], added: readonly HistoryEntry[]
   return next < 0 ? entries : [...entries, ...added.slice(next)];
 }
 
-/** Appends new posts, and replaces those that have got a signature. Returns `undefined` if a post is missing. */
+/** Appends new posts, and replaces those that have gained a signature. Returns `undefined` if a post is missing. */
 function updated(before: Excerpt, updates: Iterable<HistoryEntry>): Excerpt | undefined {
   const entries = before.entries.slice();
   let { total } = before;
@@ -65,9 +70,12 @@ export class PageCache {
   readonly #pageSize: number;
   readonly #earlierMax: number;
   #page: Page | undefined;
-  /** The posts right above the window, and how many were asked for. */
+  /** The posts immediately before the window, and how many were requested. */
   #earlier: { readonly entries: readonly HistoryEntry[]; readonly asked: number } = { entries: [], asked: 0 };
-  /** The posts that events have brought since the last read began, by their positions; `undefined` if some may be missing. */
+  /**
+   * The posts received through events since the last read started, keyed by position, or `undefined` if some may have
+   * been missed.
+   */
   #updates: Map<number, HistoryEntry> | undefined;
 
   constructor(address: Address, pageSize: number, earlierMax = 0) {
@@ -76,7 +84,7 @@ export class PageCache {
     this.#earlierMax = earlierMax;
   }
 
-  /** The posts right above the window, as far as `readEarlier` has read them. */
+  /** The posts immediately before the window that `readEarlier` has loaded so far. */
   get earlier(): readonly HistoryEntry[] {
     return this.#earlier.entries;
   }
@@ -87,7 +95,7 @@ export class PageCache {
     return entries.reduce((sum, entry) => sum + contentLengthOf(entry), 0) < EARLIER_LENGTH_MAX;
   }
 
-  /** Reads more of the posts above the window. */
+  /** Loads another batch of the posts that precede the window. */
   async readEarlier(source: Source): Promise<void> {
     const start = this.#page?.window.start ?? 0;
     const before = this.#earlier;
@@ -97,18 +105,20 @@ export class PageCache {
     this.#earlier = { entries: [...added, ...before.entries], asked };
   }
 
-  /** Takes a new or changed post for the next read. */
+  /** Queues a new or changed post to be applied on the next read. */
   update(entry: HistoryEntry): void {
     this.#updates?.set(entry.position, entry);
     if ((this.#updates?.size ?? 0) > this.#pageSize + UNSETTLED_POSTS) this.invalidate();
   }
 
-  /** The next read asks the store how the history ends. */
+  /** Forces the next read to fetch the end of the history from the store. */
   invalidate(): void {
     this.#updates = undefined;
   }
 
-  /** Moves the window, and returns its posts. The history has at least `listed` posts. Make one call at a time. */
+  /**
+   * Moves the window, and returns its posts. `listed` is a lower bound on the history's length. Calls must not overlap.
+   */
   async read(source: Source, move: Move, listed: number): Promise<Page> {
     const known = this.#page && this.#updates && updated(this.#page, this.#updates.values());
     this.#updates = new Map();
@@ -123,20 +133,23 @@ export class PageCache {
     }
   }
 
-  /** Otherwise one reply to a very old post would make each older page read all of them again. */
+  /**
+   * Keeps the loaded earlier posts that still precede the window when it moves back to `start`. Otherwise, one reply to
+   * a very old post would cause them all to be reread for each older page.
+   */
   #keepEarlierAbove(start: number): void {
     const hasMovedUp = start < (this.#page?.window.start ?? 0);
     const entries = hasMovedUp ? this.#earlier.entries.filter(({ position }) => position < start) : [];
     this.#earlier = { entries, asked: entries.length };
   }
 
-  /** One call brings the history's length and, in the usual case, all posts that the window lacks. */
+  /** Fetches the history's length and, usually, all the posts missing from the window, in a single call. */
   async #readEnd(source: Source, move: Move, listed: number): Promise<Excerpt> {
     const page = this.#page;
     const readAfter = (after: number) => source.end(this.#address, after, this.#pageSize);
     if (page === undefined)
       return readAfter(typeof move === "string" ? Math.max(listed - this.#pageSize, 0) : PAST_THE_END);
-    // Where every member must sign, no signature comes late.
+    // If every member must sign, no signature can arrive late.
     const members = agentsIn(this.#address).length;
     const unsettled = signersNeeded(members, false) < members ? UNSETTLED_POSTS : 0;
     const settled = page.entries.filter(({ position }) => position < page.total - unsettled);
@@ -148,7 +161,7 @@ export class PageCache {
     return added;
   }
 
-  /** Reads those posts of the new window that are not among the `entries`. */
+  /** Moves the window, and reads any of its posts that are not already in `entries`. */
   async #move(source: Source, move: Move, { entries, total }: Excerpt): Promise<Page> {
     const window = moved(this.#page?.window, move, total, this.#pageSize);
     const end = Math.min(window.end, total);

@@ -1,7 +1,7 @@
 /**
- * A page shows each post under the name of a user, but its author is one of her devices, and the page must not wait long for the Registry.
- * So this cache says whose device each member is, and whether it *counts*: whether it is neither retired, suspended nor waiting to be
- * accepted.
+ * Caches which user each member device belongs to, and whether the device *counts*, meaning that it is not retired,
+ * suspended or awaiting acceptance. A page shows each post under a user's name although its author is one of that
+ * user's devices, and must not wait long for the Registry to find out which.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
@@ -21,10 +21,10 @@ import { agentsIn, isGroup, membersOf } from "./rules/address.js";
 import { type MemberFacts, partyOfMember } from "./rules/membership.js";
 import type { ShownPost } from "./rules/rows.js";
 
-/** How long `lookUp` makes its caller wait. */
+/** The longest that `lookUp` keeps its caller waiting. */
 const LOOKUP_LIMIT = { ms: 3_000, late: () => new Error("the Registry has not answered yet") };
 
-/** Each key of the cache begins with the device that it is about. */
+/** Builds a cache key. Every key starts with the device's address, so that its entries can be invalidated by prefix. */
 const keyOf = (agent: AgentAddress, ...question: unknown[]): string => `${agent} ${question.join(" ")}`;
 
 export class People {
@@ -34,7 +34,7 @@ export class People {
   readonly #changes: Changes;
   readonly #cache: LookupCache;
   readonly #rechecks: Rechecks;
-  /** The devices that the cache may have answers about. */
+  /** The devices that may have cache entries, grouped by user. */
   readonly #devices = new Map<UserAddress, Set<AgentAddress>>();
 
   constructor(endpoint: Endpoint, directory: Directory, judge: Judge, changes: Changes) {
@@ -46,7 +46,7 @@ export class People {
     this.#rechecks = new Rechecks(endpoint.clock, (device) => this.#forget(new Set([device])));
   }
 
-  /** Follows the stored device lists, which any tab may write, until the endpoint closes. */
+  /** Watches the stored device lists, which any tab may update, until the endpoint closes. */
   start(): void {
     const forget = (user: UserAddress): void => this.#forget(this.#devices.get(user) ?? new Set());
     watchLists(this.#endpoint, this.#directory, forget, () => this.#cache.size > 0 || this.#devices.size > 0);
@@ -60,22 +60,29 @@ export class People {
     if (event.kind === "connection" && event.state === "online") this.#cache.resume();
   }
 
-  /** The members of a conversation, by the stored lists. Only a device that is in none of them is looked up. */
+  /**
+   * Returns a conversation's members according to the stored device lists. Only a device that is in none of them is
+   * looked up in the Registry.
+   */
   membersOf(address: Address): Promise<MemberFacts[]> {
     return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#member(agent)));
   }
 
-  /** An agent's user, or the agent if it has none. */
+  /** Returns the agent's user, or the agent itself if it has none. */
   async partyOf(agent: AgentAddress): Promise<Party> {
     return partyOfMember(await this.#member(agent));
   }
 
-  /** For each member of another user: the device that she has used last, unless that is a member too. It makes no lookup. */
+  /**
+   * Maps each member that belongs to another user to that user's most recently used device, unless that device is also
+   * a member. Does not query the Registry.
+   */
   async laterDevicesOf(members: readonly MemberFacts[]): Promise<Map<AgentAddress, Device>> {
     const later = new Map<AgentAddress, Device>();
     for (const { agent, user } of members) {
       if (user === undefined || user === this.#endpoint.user) continue;
-      // Each line of the list asks at each post, and the directory caches the lists of only one large group.
+      // Cache the result, because every entry in the conversation list needs it on each post, and the directory's own
+      // cache holds only enough device lists for one large group.
       const read = async () => (await this.#directory.stored(user))?.find(({ isLastUsed }) => isLastUsed);
       const device = await this.#cache.get(keyOf(agent, "last used"), read);
       if (device && members.every((member) => member.agent !== device.agent)) later.set(agent, device);
@@ -83,7 +90,10 @@ export class People {
     return later;
   }
 
-  /** Whether the stored lists say that every other device of a conversation counts. Nothing more can be known during the store's check. */
+  /**
+   * Returns whether, according to the stored device lists, every other device in a conversation is in good standing.
+   * Nothing more is known while the store is still being checked.
+   */
   async areStoredAsOk(address: Address): Promise<boolean> {
     const isOk = async (agent: AgentAddress): Promise<boolean> => {
       const user = await this.#directory.storedUserOf(agent);
@@ -94,7 +104,10 @@ export class People {
     return (await Promise.all(others.map(isOk))).every(Boolean);
   }
 
-  /** Whether the other member of two is one of the `blocked` agents, or another device of its user. A larger group is never blocked. */
+  /**
+   * Returns whether the other member of a one-to-one conversation is in `blocked`, or belongs to the same user as a
+   * blocked device. Larger groups are never blocked.
+   */
   async isBlocked(address: Address, blocked: readonly AgentAddress[]): Promise<boolean> {
     if (isGroup(address)) return false;
     if (blocked.includes(address)) return true;
@@ -105,8 +118,9 @@ export class People {
   }
 
   /**
-   * Asks the Registry about these agents, unless the stored answers are younger than `maxAgeMs`. Resolves within three seconds,
-   * with `false` if a lookup has failed or is still running. It never rejects: a failure leaves the stored lists as they are.
+   * Looks these agents up in the Registry, unless the stored results are newer than `maxAgeMs`. Resolves within three
+   * seconds, with `false` if a lookup failed or is still running. Never rejects: a failure leaves the stored device
+   * lists unchanged.
    */
   async lookUp(agents: readonly AgentAddress[], maxAgeMs: number): Promise<boolean> {
     const { address, clock, log } = this.#endpoint;
@@ -114,7 +128,7 @@ export class People {
     if (devices.length === 0) return true;
     const lookUp = async (agent: AgentAddress): Promise<boolean> => {
       const member = await this.#read(agent, maxAgeMs).catch(log.onFailure("looking up a device", { device: agent }));
-      // The event about the stored list may come after the caller's next read.
+      // Invalidate the entry now, because the change event for the stored list may arrive after the caller's next read.
       this.#cache.forget(keyOf(agent, "member"));
       return member !== undefined;
     };
@@ -127,10 +141,14 @@ export class People {
     }
   }
 
-  /** Returns the posts whose device does not count. If one post of a device counts, then so do its earlier ones. */
+  /**
+   * Returns the posts whose author's device fails the check (for example because it is retired or not yet accepted),
+   * each with its result. Once one of a device's posts passes, so do its earlier ones.
+   */
   async check(address: Address, posts: readonly ShownPost[]): Promise<Map<ShownPost, DeviceCheck>> {
     const checks = new Map<ShownPost, DeviceCheck>();
-    // The last certified post is checked even after an announced one, because only its check is stored for later.
+    // Check the last certified post even if a later announced one has passed, because only the result for a certified
+    // post is persisted.
     const cleared = { certified: new Set<AgentAddress>(), announced: new Set<AgentAddress>() };
     const others = this.#otherDevicesIn(address);
     for (const post of posts.toReversed()) {
@@ -153,9 +171,10 @@ export class People {
       this.#rechecks.note(post.author, result);
       return result.device;
     });
-    // An uncertified post is drawn from the stored list at once. If the judge's lookup changes that list, the views read again.
+    // Render an uncertified post immediately from the stored device list. If the judge's lookup changes that list, the
+    // views reload.
     if (!("position" in post)) return device;
-    // The stored list also decides if the Registry does not answer in time.
+    // Fall back to the stored device list if the Registry does not respond in time.
     return (await judging) ?? device;
   }
 
@@ -184,7 +203,7 @@ export class People {
     return agentsIn(address).filter((agent) => agent !== this.#endpoint.address && looksLikeDevice(agent));
   }
 
-  /** Drops the cached answers about these devices, and makes the views that show them read again. */
+  /** Evicts the cache entries for these devices, and makes the views that show them reload. */
   #forget(devices: ReadonlySet<AgentAddress>): void {
     for (const agent of devices) this.#cache.forget(keyOf(agent));
     this.#report((agent) => devices.has(agent));

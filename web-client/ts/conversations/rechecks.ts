@@ -1,21 +1,24 @@
 /**
- * If the Registry does not answer, a post is judged by an outdated device list, and a retired device's post may look valid. This
- * class makes the views judge that device's posts again, with exponential backoff, until the Registry has answered. The retries
- * end by themselves if no view shows the device any more, because nothing then reports another failure.
+ * Makes views recheck a device's posts, with exponential backoff, until the Registry responds. Until then, posts are
+ * checked against a stale device list, so a retired device's post may look valid. The retries stop by themselves once
+ * no view shows the device, because no further failure is then reported.
  */
 import type { AgentAddress } from "../rules/types.js";
 import { backoffMs } from "../rules/util/time.js";
 import type { Clock } from "../time/clock.js";
 
-/** The first delay is longer than the directory's cooldown, during which it would not ask again. */
+/**
+ * The backoff between rechecks. The first delay exceeds the directory's cooldown, during which it would not query the
+ * Registry again.
+ */
 const RETRY_MS = { first: 15_000, longest: 300_000 };
 
 export class Rechecks {
   readonly #clock: Clock;
   readonly #recheck: (device: AgentAddress) => void;
-  /** How many checks of each device have been provisional in a row. */
+  /** The number of consecutive provisional checks (those made without a Registry response) for each device. */
   readonly #failures = new Map<AgentAddress, number>();
-  /** Cancels each device's pending retry. */
+  /** The function that cancels each device's pending retry. */
   readonly #timers = new Map<AgentAddress, () => void>();
   #isClosed = false;
 
@@ -24,7 +27,10 @@ export class Rechecks {
     this.#recheck = recheck;
   }
 
-  /** Records the result of checking one of a device's posts. A pending retry stays, because it may be for another post. */
+  /**
+   * Records the result of checking one of a device's posts, and schedules a retry if it was provisional. A pending
+   * retry is never cancelled, because it may be for another post.
+   */
   note(device: AgentAddress, { isProvisional }: { readonly isProvisional: boolean }): void {
     if (!isProvisional) this.#failures.delete(device);
     if (!isProvisional || this.#isClosed || this.#timers.has(device)) return;

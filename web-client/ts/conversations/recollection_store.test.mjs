@@ -1,4 +1,5 @@
-// When a recollection is written, and how the tabs of one store agree on it.
+// Tests when a recollection (the record of uncertified posts shown to the user) is written, and how tabs that share a
+// store keep it consistent.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +12,7 @@ const OFFER = postOf("offer");
 const OTHER_OFFER = postOf("offer", "other");
 const QUESTION = postOf("question");
 
-/** What Ann's tabs share: one stored value, and a clock that the test moves. */
+/** The state that Ann's tabs share: one stored value, and a clock that the test advances. */
 class Profile {
   entries;
   writes = 0;
@@ -31,7 +32,10 @@ class Profile {
     this.entries = undefined;
   }
 
-  /** Returns a tab's `show`, which resolves with the changed rows. Its window has only the last certified post. */
+  /**
+   * Simulates a tab and returns its `show` function, which resolves with the changed rows. The tab's window contains
+   * only the last certified post.
+   */
   openTab(closed = new AbortController().signal) {
     const update = async (_, change) => {
       await this.beforeWrite();

@@ -1,6 +1,7 @@
 /**
- * What a person was shown must outlast a reload, and count in all her tabs. This is a write-behind cache of one conversation's
- * `Recollection`. Most posts come with their proposal, are certified before the write is due, and so cost none. Start at `show`.
+ * A write-behind cache for one conversation's `Recollection`, the record of which uncertified posts the user was shown.
+ * That record must survive a reload and apply in all of the user's tabs. Most posts arrive together with their proposal
+ * and are certified before the write is due, so they cause no write. Start at `show`.
  */
 import { excerptText } from "../rules/display/excerpt.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
@@ -15,7 +16,7 @@ import type { Services } from "./services.js";
 
 const WRITE_DELAY_MS = 1_000;
 
-/** How many posts outside the view's window one call reads. */
+/** How many posts outside the view's window are read per batch. */
 const POSTS_PER_READ = 32;
 
 function tailOf({ rows, total, preview }: LoadedConversation, own: AgentAddress): Tail<Row> {
@@ -33,9 +34,12 @@ export class RecollectionStore {
   readonly #address: Address;
   readonly #writes = new CoalescingTask(() => this.#write());
   #current = new Recollection();
-  /** What this tab has last read or written. */
+  /** The recollection that this tab last read from or wrote to the store. */
   #stored = this.#current;
-  /** A read beside a write is ignored, because nobody knows which came first. Another read follows. */
+  /**
+   * Whether a write is in flight. A concurrent read is ignored because their order is unknown, and another read follows
+   * the write.
+   */
   #isWriting = false;
   #cancelTimer: (() => void) | undefined;
 
@@ -48,13 +52,17 @@ export class RecollectionStore {
     return this.#current;
   }
 
-  /** Call this with everything that the view is about to show, one call at a time. */
+  /**
+   * Compares the posts that the view is about to show with those shown earlier, and records them. Call it for
+   * everything that the view shows. Calls must not overlap.
+   */
   async show(loaded: LoadedConversation): Promise<void> {
     const before = this.#stored;
     const entries = await loaded.source.recollectionOf(this.#address);
     if (entries === undefined) return;
     if (!this.#isWriting && this.#stored === before) this.#takeStored(entries, before);
-    // Each post is passed once, so this costs less than the engine has spent on it.
+    // Each certified post is compared only once, so this loop costs less than the engine has already spent on those
+    // posts.
     for (let { start } = this.#current; start < loaded.total; { start } = this.#current) {
       const certified = await this.#postsFrom(start, loaded);
       if (certified.length === 0) break;
@@ -64,24 +72,31 @@ export class RecollectionStore {
     const tail = tailOf(loaded, this.#services.endpoint.address);
     const remembered = new Set(this.#current.uncertified);
     this.#current = this.#current.show(tail);
-    // The page may close at any moment. A proposed post can wait, because this member's engine has locked it.
+    // Persist a newly announced post immediately, because the page may close at any moment. A proposed post can wait,
+    // because this member's engine has locked it.
     const isUrgent = ({ hash, progress }: Row): boolean => progress?.stage === "sent" && !remembered.has(hash);
     if ([...tail.pending, ...tail.preview].some(isUrgent)) void this.trySave();
     else this.#schedule();
   }
 
-  /** Resolves when the running writes have ended. */
+  /** Resolves once the pending writes have finished. */
   idle(): Promise<unknown> {
     return this.#writes.idle();
   }
 
-  /** Stores the recollection now, after an optional change. A failure is logged, and the view's next read retries. */
+  /**
+   * Persists the recollection immediately, after applying an optional change. A failure is logged, and the write is
+   * retried on the view's next read.
+   */
   async trySave(change = (current: Recollection) => current): Promise<void> {
     this.#current = change(this.#current);
     await this.#writes.run().catch(this.#services.endpoint.log.onFailure("storing which posts were shown"));
   }
 
-  /** Where the store differs from what this tab `expected`, another tab or an earlier visit has written it. */
+  /**
+   * Merges the stored entries into the current recollection. Any difference from `expected` was written by another tab
+   * or an earlier visit.
+   */
   #takeStored(entries: readonly RecollectionEntry[] | undefined, expected: Recollection): void {
     this.#stored = new Recollection(entries);
     this.#current = this.#current.merge(expected, this.#stored);
@@ -140,12 +155,12 @@ export class RecollectionStore {
         return entries.length > 0 ? entries : undefined;
       });
       this.#takeStored(written, wanted);
-      // Another tab's `forget` can overtake this write.
+      // Check again, because a `forget` in another tab can race with this write.
       if (written && (await this.#isForgotten())) await values.update(key, () => undefined);
     } finally {
       this.#isWriting = false;
     }
-    // The view may have to show another tab's entries.
+    // The write may have merged in another tab's entries, which the view needs to show.
     recollectionChanges.report(only(this.#address));
   }
 }

@@ -1,6 +1,7 @@
 /**
- * An address can name an agent that does not exist, and a person should learn that before she writes. The agent may also register a moment
- * later, and no event says so. So an empty view polls the Registry, with exponential backoff, until it has found each member.
+ * Checks that a conversation's members are registered, so that the user finds out before writing to an agent that does
+ * not exist. The agent may register a moment later, and no event reports that, so an empty view polls the Registry with
+ * exponential backoff until it has found every member.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { errorFields } from "../rules/log/line.js";
@@ -13,10 +14,13 @@ const PAUSE_MS = { first: 2_000, longest: 300_000 };
 export class RegistrationCheck {
   readonly #endpoint: Endpoint;
   readonly #onChange: () => void;
-  /** The Registry's answers. A failed lookup is none, so nobody is called unregistered for lack of a network. */
+  /**
+   * Whether each agent is registered, according to the Registry. Failed lookups are not recorded, so a network error
+   * never makes an agent appear unregistered.
+   */
   readonly #isRegistered = new Map<AgentAddress, boolean>();
   #rounds = 0;
-  /** When the next round is due, on the monotonic clock. It is `Infinity` during a round. */
+  /** When the next round of lookups is due, on the monotonic clock, or `Infinity` while one is in progress. */
   #dueAt = -Infinity;
 
   /** `onChange` is called after each round of lookups. */
@@ -25,7 +29,9 @@ export class RegistrationCheck {
     this.#onChange = onChange;
   }
 
-  /** The view is opened again, so earlier answers may be old. */
+  /**
+   * Discards earlier results and resets the backoff. Call it when the view is reopened, since the results may be stale.
+   */
   reset(): void {
     this.#isRegistered.clear();
     this.resetBackoff();
@@ -36,10 +42,13 @@ export class RegistrationCheck {
     if (this.#dueAt < Infinity) this.#dueAt = -Infinity;
   }
 
-  /** Starts a round if one is due, and returns what is known so far. Call it again after `nextInMs`. */
+  /**
+   * Starts a round of lookups if one is due, and returns the members known so far to be unregistered. Call it again
+   * after `nextInMs`.
+   */
   poll(members: readonly MemberFacts[]): { unregistered: AgentAddress[]; nextInMs: number } {
     const { address, clock } = this.#endpoint;
-    // The Registry has already answered for a device that has a user or is retired.
+    // Skip devices that have a known user or are retired, since the Registry has already confirmed that they exist.
     const doubtful = members
       .filter(({ agent, user, device }) => agent !== address && user === undefined && device !== "retired")
       .map(({ agent }) => agent)

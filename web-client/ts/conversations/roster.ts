@@ -1,10 +1,10 @@
 /**
- * A conversation's members are fixed devices. Once too many of them are retired, the conversation has *ended*, and a new post
- * would wait forever. A post from a user's other device would start a different conversation. This class therefore checks the
- * members' device lists before anything is stored.
+ * Checks the members' device lists before a post is stored. A conversation's members are a fixed set of devices: once
+ * too many of them are retired, the conversation has *ended* and a new post would wait forever, and a post from another
+ * of the user's devices would start a different conversation.
  *
- * It refreshes those lists when the view opens, when the user sends a post, and on a `LookupSchedule`. Only the lookup on opening
- * delays a send (decision 0067).
+ * The lists are refreshed when the view opens, when the user sends a post, and on a `LookupSchedule`. Only the lookup
+ * on opening delays a send (decision 0067).
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
@@ -17,31 +17,34 @@ import { LookupSchedule } from "./rules/lookup_schedule.js";
 import { checkMembership, endingOf, type MemberFacts, omitsDevice } from "./rules/membership.js";
 import type { Services } from "./services.js";
 
-/** A refresh reuses a device list that another view or tab has fetched this recently. */
+/** The maximum age at which a refresh reuses a device list fetched by another view or tab. */
 const REUSED_LIST_AGE_MS_MAX = LIST_AGE_MS_MAX / 2;
 
-/** The lookups that a view has made since it opened. */
+/** The state of a view's Registry lookups since it opened. */
 interface Lookups {
   readonly schedule: LookupSchedule;
   /** Resolves when the first lookup has succeeded, failed or timed out. */
   readonly first: Promise<void>;
-  /** The `since` of the connection on which the first lookup failed, until a later lookup or connection retries it. */
+  /**
+   * The `since` timestamp of the connection on which the first lookup failed. Cleared once a later lookup or a new
+   * connection retries it.
+   */
   failedOnConnection: number | undefined;
-  /** When the latest lookup started. It is on the wall clock, because the monotonic one stands still while a laptop sleeps. */
+  /** When the latest lookup started. Uses the wall clock, because the monotonic clock stops while a laptop sleeps. */
   startedAt: number;
 }
 
-/** Whether the Registry has not named a device's user. */
+/** Returns whether a member is a device whose user the Registry has not identified. */
 const isUnknown = ({ agent, user, device }: MemberFacts): boolean =>
   looksLikeDevice(agent) && user === undefined && device !== "retired";
 
 export class Roster {
   readonly #services: Services;
   readonly #written: Address;
-  /** `undefined` until the view has been online, and again after `expire`. */
+  /** The lookup state. `undefined` until the view has been online, and again after `expire`. */
   #lookups: Lookups | undefined;
 
-  /** `written` is the address as the app gave it. */
+  /** `written` is the conversation's address exactly as the app supplied it. */
   constructor(services: Services, written: Address) {
     this.#services = services;
     this.#written = written;
@@ -58,8 +61,8 @@ export class Roster {
   }
 
   /**
-   * Returns the delay until `poll` should be called again, or `Infinity` if no other member is a device in use.
-   * `awaited` are the members that a post is waiting for, and `posts` is the number of certified posts.
+   * Returns the delay until `poll` should be called again, or `Infinity` if no other member is an active device.
+   * `awaited` lists the members that a post is waiting for, and `posts` is the number of certified posts.
    */
   nextLookupInMs(members: readonly MemberFacts[], awaited: readonly AgentAddress[], posts: number): number {
     const { address, clock } = this.#services.endpoint;
@@ -73,30 +76,39 @@ export class Roster {
   }
 
   /**
-   * Starts a lookup of the members if the view has just opened or a poll is due. If the endpoint is offline, the lookup is
-   * deferred until the first call after it has reconnected.
+   * Starts a lookup of the members if the view has just opened or a poll is due. If the endpoint is offline, the lookup
+   * is deferred until the first call after it has reconnected.
    *
-   * @throws the error of the endpoint's opening.
+   * @throws the error with which the endpoint failed to open.
    */
   poll(): Promise<void> {
     this.#lookups?.schedule.advance(this.#services.endpoint.clock.monotonic());
     return this.#startLookupIf(({ schedule }) => schedule.isDue);
   }
 
-  /** @throws the errors of `checkMembership`, and those of a lookup that is needed to decide it. */
+  /**
+   * Checks that this device can take part in the conversation, and returns its members.
+   *
+   * @throws the errors of `checkMembership` in `rules/membership.ts`, or of any lookup needed for the check.
+   */
   async checkMembership(): Promise<readonly MemberFacts[]> {
     const { endpoint, people } = this.#services;
     const written = this.#written;
     await endpoint.opened;
     let members = await people.membersOf(written);
-    // A conversation that has begun needs no card (the Registry's signed record of a device), so it works offline.
+    // Fetch agent cards (the Registry's signed records of devices) only when necessary, so that a conversation that has
+    // already started works offline.
     if (members.some(isUnknown) && (omitsDevice(written, endpoint) || (await lengthOf(endpoint, written)) === 0))
       members = await Promise.all(members.map((member) => this.#byItsCard(member)));
     checkMembership(written, members, endpoint);
     return members;
   }
 
-  /** @throws the errors of `checkMembership` and of `endingOf`. */
+  /**
+   * Checks that this device can post: it must be a member, and the conversation must not have ended.
+   *
+   * @throws the errors of `checkMembership` and of `endingOf`.
+   */
   async checkPosting(): Promise<void> {
     const { endpoint } = this.#services;
     await this.#startLookupIf(({ startedAt }) => Math.abs(endpoint.clock.now() - startedAt) >= LIST_AGE_MS_MAX);
@@ -105,10 +117,13 @@ export class Roster {
     if (ending !== undefined) throw ending;
   }
 
-  /** Starts the first lookup of the members, or a later one if `isNeeded`. It does nothing while the endpoint is offline. */
+  /**
+   * Starts the first lookup of the members, or a later one if `isNeeded` returns true. Does nothing while the endpoint
+   * is offline.
+   */
   async #startLookupIf(isNeeded: (lookups: Lookups) => boolean): Promise<void> {
     const { endpoint, people } = this.#services;
-    // The Registry's answer cannot be stored before the endpoint is open.
+    // The Registry's response cannot be stored until the endpoint is open.
     await endpoint.opened;
     const { state, since } = endpoint.state.connection;
     if (state === "offline") return;
@@ -139,7 +154,7 @@ export class Roster {
     return lookups;
   }
 
-  /** An unknown device's card still shows whether it is the own user's. */
+  /** Fills in the user of an unidentified device if its agent card shows that it belongs to the local user. */
   async #byItsCard(member: MemberFacts): Promise<MemberFacts> {
     const { endpoint, directory } = this.#services;
     const { user } = endpoint;
@@ -148,7 +163,10 @@ export class Roster {
   }
 }
 
-/** Returns why a conversation has ended, if it has. It reads the history only if a member is retired. */
+/**
+ * Returns the reason why a conversation has ended, or `undefined` if it has not. Reads the history only if a member is
+ * retired.
+ */
 export async function findEnding(
   endpoint: Endpoint,
   address: Address,

@@ -1,6 +1,7 @@
 /**
- * Sends a post from a view. It adds a *context* with the time and the posts that had reached the author, because a "yes"
- * is evidence only together with those. It then writes the post to the engine's outbox, which survives a crash.
+ * Sends a post from a view. Adds a *context* with the time and the posts that the author had been shown, because a
+ * "yes" is only evidence together with what it replies to. The post is then written to the engine's outbox, which
+ * survives a crash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { withContext } from "../rules/content/context.js";
@@ -27,7 +28,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ConversationSendOptions>({
   onProgress: true,
 });
 
-/** The parts that the app has given, without a context: the view writes its own. */
+/** Returns the content parts that the app passed, minus any context part, because the view writes its own. */
 function bodyOf(content: string | Content, hasFiles: boolean): Content {
   const parts = content === "" && hasFiles ? [] : parseContent(content);
   const body = withoutContext(parts);
@@ -38,21 +39,26 @@ function bodyOf(content: string | Content, hasFiles: boolean): Content {
 /** What a view must look up, in addition to its rows, to write a context. */
 export type Recalled = Pick<Shown, "changed" | "absent" | "lastRead">;
 
-/** What a send needs of its view. */
+/** The state and callbacks that `sendPost` needs from the view. */
 interface Sender {
   readonly endpoint: Endpoint;
   readonly address: Address;
   readonly roster: Roster;
-  /** The rows that count as shown, unless the options have others. */
+  /** The rows that count as shown to the author, unless the `shown` option overrides them. */
   readonly lastShown: readonly Row[];
-  /** See `LoadedConversation.earlier`. */
+  /**
+   * The posts just before the first row that the view has read but does not display. See `LoadedConversation.earlier`.
+   */
   readonly earlier: readonly HistoryEntry[];
   readonly recall: () => Promise<Recalled>;
-  /** Called once a stored post has reported discrepancies in its context. It must not reject. */
+  /**
+   * Called after a post has been stored whose context reports discrepancies (previously shown posts that have changed
+   * or disappeared). Must not reject.
+   */
   readonly onReported: (discrepancies: Discrepancies) => Promise<void>;
 }
 
-/** See `ConversationActions.send`. */
+/** Uploads a post's files, adds its context and stores it for sending. Implements `ConversationActions.send`. */
 export function sendPost(
   { endpoint, address, roster, lastShown, earlier, recall, onReported }: Sender,
   content: string | Content,
@@ -67,11 +73,13 @@ export function sendPost(
     const files = Array.from(options.files ?? []);
     const body = [...bodyOf(content, files.length > 0)];
     const rows = { own: endpoint.address, reached: [...shown], reachedUpTo, present: lastShown, earlier };
-    // This starts before the upload, because a change during a slow upload must mark the next post and not this one.
+    // Collect the discrepancies before uploading, because a change during a slow upload must mark the next post, not
+    // this one.
     const recalling = recall();
-    // Expected: the error that is thrown below.
+    // Expected: the same error is thrown below, where `recalling` is awaited.
     recalling.catch(() => undefined);
-    // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
+    // Upload before taking a turn, so that only this post waits for its files. Without files, nothing is awaited here,
+    // so posts stay in call order.
     if (files.length > 0) {
       await abortable(roster.checkPosting(), signal);
       body.push(...(await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })))));
@@ -84,7 +92,7 @@ export function sendPost(
     const at = await endpoint.checkedNow();
     signal?.throwIfAborted();
     const post = withContext(body, { at, ...context, ...(replyTo && { replyTo: replyTo.hash }) });
-    // Without the signal: if the call rejected and the post were still stored, the person would send it twice.
+    // Do not pass the signal: if the call rejected although the post had been stored, the user would send it twice.
     const sent = await endpoint.send(address, post, { until: "stored" });
     if (recalled.changed.length > 0 || recalled.absent.length > 0) await onReported(recalled);
     return sent;

@@ -1,5 +1,6 @@
 /**
- * A page may show many conversations, each through a *view*, and each view would otherwise repeat the same reads. They share these caches.
+ * The caches and services that all views of one endpoint share. A page may show many conversations, each through its
+ * own *view*, and without sharing, every view would repeat the same reads.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { Directory } from "../users/directory.js";
@@ -12,17 +13,20 @@ import type { Unread } from "./unread.js";
 
 export interface Services {
   readonly endpoint: Endpoint;
-  /** Each user's devices. */
+  /** The directory of each user's devices. */
   readonly directory: Directory;
-  /** Tells the views which conversations to read again. */
+  /** Notifies views of which conversations need to be read again. */
   readonly changes: Changes;
-  /** The same for a write of a recollection, which no list shows. */
+  /**
+   * Notifies views when a conversation's recollection (its record of the uncertified posts shown) has been written.
+   * Separate from `changes` because recollections do not affect conversation lists.
+   */
   readonly recollectionChanges: Changes;
   /** The endpoint's conversations, invitations and blocks. */
   readonly catalog: Catalog;
-  /** Where rows come from, during the store's check and after it. */
+  /** The sources from which rows are read: one while the store is being checked, and one afterwards. */
   readonly sources: Sources;
-  /** Whose device each member is, and its state. */
+  /** Resolves each member's user and device status. */
   readonly people: People;
   readonly unread: Unread;
   /** The cache through which `sources` reads stored values. */

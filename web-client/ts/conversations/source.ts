@@ -1,6 +1,7 @@
 /**
- * The check of a large store takes seconds, and a page shows its certified posts meanwhile. Much is unknown until that check has ended, and
- * nothing can be written. Views and lists need not know that: they read from a `Source`, and this file has one for each of the two phases.
+ * Hides from views and lists whether the store is still being checked. Checking a large store takes seconds, during
+ * which a page already shows its certified posts, although much is still unknown and nothing can be written. Views and
+ * lists read through a `Source`, and this file implements one for each of the two phases.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { HistoryPage } from "../endpoint/history/history.js";
@@ -20,36 +21,45 @@ import type { ReadMarks } from "./rules/unread.js";
 import { valueKey } from "./rules/value_key.js";
 import type { Unacknowledged, Unread } from "./unread.js";
 
-/** For how many conversations the answer of `end` is kept. */
+/** The maximum number of conversations for which the result of `Source.end` is cached. */
 const ENDS_MAX = 32;
 
-/** Consecutive posts of a history, and its length. */
+/** A run of consecutive posts from a history, together with the history's total length. */
 export type Excerpt = Pick<HistoryPage, "entries" | "total">;
 
-/** What views and lists need of the store. Whatever was read from one source must be read again from the next. */
+/**
+ * The interface through which views and lists access the store. When the current source changes, everything that was
+ * read from the previous source must be read again.
+ */
 export interface Source {
   listing(): Promise<Listing>;
-  /** Reads the listing again. It never rejects. */
+  /** Reloads the listing of conversations. Never rejects. */
   refresh(): Promise<void>;
-  /** Whether this source can show a conversation. The complete one can show all. */
+  /** Resolves with whether this source can show the conversation. Always `true` once the store has been checked. */
   canShow(address: Address): Promise<boolean>;
   history(address: Address, after: number, limit: number): Promise<Excerpt>;
-  /** Like `history`, but a view and its line may share the read. The length is current, and the posts may be those that the other wanted. */
+  /**
+   * Reads the end of a history, like `history`, but lets a view and its entry in the conversation list share one cached
+   * read. `total` is always current, but the entries may be the range that the other caller requested.
+   */
   end(address: Address, after: number, limit: number): Promise<Excerpt>;
-  /** See `Unread.marksOf`. */
+  /** Returns a conversation's read state. See `Unread.marksOf`. */
   marksOf(address: Address, hasPending: boolean): Promise<ReadMarks<Unacknowledged>>;
-  /** The stored entries of a conversation's `Recollection`; `undefined` if this source cannot read them. */
+  /** Returns the stored entries of a conversation's `Recollection`, or `undefined` if this source cannot read them. */
   recollectionOf(address: Address): Promise<readonly RecollectionEntry[] | undefined>;
-  /** See `People.check`. */
+  /**
+   * Returns the device status of each post whose author's device is retired, suspended or not yet accepted. See
+   * `People.check`.
+   */
   check(address: Address, posts: readonly ShownPost[]): Promise<ReadonlyMap<ShownPost, DeviceCheck>>;
   /** Updates a conversation's position in the list. Resolves with `undefined` if nothing was stored. */
   storePosition(address: Address, change: (stored: Latest | undefined) => Latest): Promise<Latest | undefined>;
 }
 
 export interface Sources {
-  /** The source that answers now. */
+  /** Returns the source to read from now, which depends on whether the store is still being checked. */
   current(): Source;
-  /** Waits for the source of the open endpoint. Rejects if the opening has failed. */
+  /** Waits for the endpoint to open, and resolves with the complete source. Rejects if opening fails. */
   complete(): Promise<Source>;
 }
 
@@ -78,7 +88,8 @@ function completeSource({ endpoint, changes, catalog, people, unread, values }: 
   changes.watch((affected, change) => change && ends.invalidate(affected));
   const history: Source["history"] = async (address, after, limit) => {
     const page = await endpoint.history(address, { after, limit });
-    // The endpoint keeps only so many cursors for further pages. An unreleased one would push out one of the app's own.
+    // Release the paging cursor. The endpoint keeps a limited number of them, so a leaked cursor would evict one of the
+    // app's.
     if (page.next !== undefined) endpoint.releaseHistory(page.next);
     return page;
   };
@@ -95,7 +106,10 @@ function completeSource({ endpoint, changes, catalog, people, unread, values }: 
   };
 }
 
-/** It knows no stranger, no block and no unread post. It cannot judge a post, so it shows only conversations whose devices all count. */
+/**
+ * Creates the source that is used while the store is being checked. It reports no strangers, blocks or unread posts. It
+ * cannot check a post's device either, so it shows only conversations in which every device is stored as `ok`.
+ */
 function earlySource(early: EarlyStore, people: People, complete: Source): Source {
   const listing: Listing = { posts: early.posts, invitations: new Map(), fromStrangers: new Set(), blocked: [] };
   const history: Source["history"] = async (address, after, limit) =>

@@ -1,9 +1,10 @@
 /**
- * All tabs must agree on which posts a person has read. So reading a post acknowledges its *delivery*, its entry in the inbox that the tabs
- * share, and this file keeps an index of the other deliveries by conversation.
+ * Tracks which posts the user has read, consistently across tabs. Reading a post acknowledges its *delivery*, which is
+ * its entry in the inbox that all tabs share. This file indexes the unacknowledged deliveries by conversation.
  *
- * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and their
- * deliveries are acknowledged when they arrive. An open page reads nearly every post that early, so `see` first waits for the delivery.
+ * The user can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are
+ * stored, and their deliveries are acknowledged on arrival. On an open page nearly every post is read that early, so
+ * `see` first waits briefly for the delivery, which saves storing the hash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { ViewEvent } from "../owner/messages.js";
@@ -20,14 +21,17 @@ import { uncertifiedIn } from "./rules/rows.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
 import { valueKey } from "./rules/value_key.js";
 
-/** The most hashes that are stored for one conversation. */
+/** The maximum number of hashes stored per conversation for posts that were read before they were certified. */
 const SEEN_MAX = 2_048;
-/** The newest hashes are always kept, because another tab may know of posts that this one does not. */
+/**
+ * How many of the newest stored hashes always survive pruning, because another tab may know of posts that this tab does
+ * not.
+ */
 const SEEN_KEPT = 8;
-/** How long a read post that is being certified may take before its hash is stored. */
+/** How long to wait for a read post to be certified before storing its hash as seen. */
 const CERTIFYING_MS = 1_000;
 
-/** A delivery without its content. */
+/** An unacknowledged inbox delivery, without the post's content. */
 export interface Unacknowledged extends Arrival {
   readonly id: string;
   readonly sequence: number;
@@ -40,14 +44,23 @@ export class Unread {
   readonly #changes: Changes;
   readonly #values: ValueCache;
   readonly #reads = new CoalescingTask(() => this.#readInbox());
-  /** Each write causes a read, and a read may acknowledge. Side by side, the writes of a conversation would repeat each other's calls. */
+  /**
+   * Serialises each conversation's writes. Every write triggers a read, which may in turn acknowledge deliveries, so
+   * concurrent writes would duplicate each other's calls.
+   */
   readonly #writes = new KeyedQueue<Address>();
-  /** The hashes of each running call of `see`. They count as read in this tab already. */
+  /** The hashes passed to each in-flight call to `see`. This tab already treats those posts as read. */
   readonly #seeing = new Set<readonly string[]>();
-  /** Whether the last call of `see` has failed. A page marks what it shows as unread, so showing the next as read early would loop. */
+  /**
+   * Whether the last call to `see` failed, which disables optimistic updates. A page marks every unread post that it
+   * shows as read, so each rollback would trigger another attempt and cause a loop.
+   */
   #hasFailed = false;
   #index: InboxIndex;
-  /** The read of the inbox since which every new delivery has come as an event. */
+  /**
+   * The latest read of the inbox, which stays valid as long as every newer delivery has arrived as an event.
+   * `undefined` if the inbox must be read again.
+   */
   #latestRead: Promise<InboxIndex> | undefined;
 
   constructor(endpoint: Endpoint, reader: PostReader, changes: Changes, values: ValueCache) {
@@ -59,7 +72,8 @@ export class Unread {
   }
 
   take(event: EndpointEvent | ViewEvent): void {
-    // While a read is due, it alone knows the next sequence: a Durable Object renumbers the deliveries that it loads late.
+    // Do not append while a read of the inbox is due. Only that read can determine the next sequence number, because a
+    // Durable Object renumbers deliveries that it loads late.
     if (event.kind === "view" && event.stored === "delivery" && !(this.#latestRead && this.#index.append(event)))
       this.invalidate();
     if (event.kind === "acknowledgment") this.#remove(event.ids);
@@ -68,21 +82,25 @@ export class Unread {
     if (event.kind === "missed") this.#index = new InboxIndex(this.#reader.cursor());
   }
 
-  /** The inbox may have new deliveries. */
+  /** Marks the index as stale, because the inbox may contain new deliveries. */
   invalidate(): void {
     this.#latestRead = undefined;
   }
 
-  /** Returns the marks of one conversation. `hasPending` says whether it has uncertified posts. */
+  /**
+   * Returns a conversation's read state: its unacknowledged deliveries and the hashes of posts that were read before
+   * certification. `hasPending` indicates whether the conversation has uncertified posts.
+   */
   async marksOf(address: Address, hasPending: boolean): Promise<ReadMarks<Unacknowledged>> {
-    // First, because a call of `see` may end while this waits.
+    // Copy these hashes before the first `await`, during which a call to `see` may finish and remove its own.
     const seeing = [...this.#seeing].flat();
     const deliveries = (await this.#currentIndex()).of(address);
     if (deliveries.length === 0 && !hasPending) return { deliveries, seen: new Set() };
     const { state, conversationCache, log } = this.#endpoint;
     const seen = await this.#seenIn(address);
     const isDue = deliveries.some(({ hash }) => seen.has(hash));
-    // If this fails, the next read tries again. In a Durable Object, which alone has a `conversationCache`, only the `Server` acknowledges.
+    // Acknowledge deliveries of posts that were already read; on failure, the next read retries. Skipped in a Durable
+    // Object (the only host with a `conversationCache`), where only the `Server` acknowledges.
     if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
       this.#writes.join(address, () => this.#acknowledgeSeen(address)).catch(log.onFailure("acknowledging posts"));
     return { deliveries, seen: new Set([...seen, ...seeing]) };
@@ -100,7 +118,7 @@ export class Unread {
     return this.#writes.run(address, () => this.#acknowledge(deliveries));
   }
 
-  /** Marks posts as read that may not be certified yet. */
+  /** Marks the posts with these hashes as read, even if they are not certified yet. */
   async see(address: Address, hashes: readonly string[]): Promise<void> {
     if (hashes.length === 0) return;
     const isOptimistic = !this.#hasFailed;
@@ -121,7 +139,10 @@ export class Unread {
     }
   }
 
-  /** Waits while the members sign or store one of these posts, but not for an author who is away. */
+  /**
+   * Waits up to `CERTIFYING_MS` while any of these posts is being signed or stored by the members. Does not wait for a
+   * post that is only announced, because its author may be offline.
+   */
   async #whileCertifying(hashes: ReadonlySet<string>): Promise<void> {
     const endpoint = this.#endpoint;
     const isCertifying = (): boolean =>
@@ -135,7 +156,7 @@ export class Unread {
     stopWatching();
   }
 
-  /** Acknowledges the posts that have a delivery by now, and stores the hashes of the others. */
+  /** Acknowledges the posts that have a delivery by now, and stores the hashes of those that are still uncertified. */
   async #storeSeen(address: Address, hashes: ReadonlySet<string>): Promise<void> {
     const { pending, preview } = uncertifiedIn(this.#endpoint.state, address);
     const uncertified = [...pending, ...preview];
@@ -162,12 +183,12 @@ export class Unread {
 
   async #acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
     if (deliveries.length === 0) return;
-    // After missed events the index is empty until it is read again.
+    // Wait for the current index, because after missed events it is empty until the inbox has been read again.
     const index = await this.#currentIndex();
     const ids = deliveries.map(({ id }) => id).filter((id) => index.has(id));
     if (ids.length === 0) return;
     await this.#reader.acknowledge(ids);
-    // The event leaves out the deliveries that were gone already.
+    // Remove the ids here too, because the `acknowledgment` event omits deliveries that were already gone.
     this.#remove(ids);
   }
 
@@ -179,7 +200,7 @@ export class Unread {
   #currentIndex(): Promise<InboxIndex> {
     if (this.#latestRead === undefined) {
       this.#latestRead = this.#reads.run();
-      // Expected: the error that the caller gets.
+      // Expected: the caller receives the same error.
       this.#latestRead.catch(() => this.invalidate());
     }
     return this.#latestRead;
@@ -192,19 +213,27 @@ export class Unread {
   }
 }
 
-/** The deliveries that have been read from the inbox, or have come as events since then. */
+/**
+ * An index of the unacknowledged deliveries by conversation, filled by reading the inbox and then kept up to date from
+ * events.
+ */
 class InboxIndex {
   readonly #cursor: InboxCursor;
   readonly #byAddress = new Map<Address, Map<string, Unacknowledged>>();
   readonly #addresses = new Map<string, Address>();
-  /** The ids that were removed during the running read, whose page may still have them. */
+  /**
+   * The ids removed during the read in progress, whose current page may still contain them. `undefined` between reads.
+   */
   #removed: Set<string> | undefined;
 
   constructor(cursor: InboxCursor) {
     this.#cursor = cursor;
   }
 
-  /** Adds the next delivery. Returns `false` if others may lie before it, so that the inbox must be read. */
+  /**
+   * Adds a delivery if it is the next in sequence. Returns `false` if earlier deliveries may be missing, in which case
+   * the inbox must be read.
+   */
   append(delivery: Unacknowledged): boolean {
     if (this.#removed !== undefined || delivery.sequence !== this.#cursor.position) return false;
     this.#add(delivery);
@@ -212,7 +241,7 @@ class InboxIndex {
     return true;
   }
 
-  /** Adds the deliveries that have arrived since the last call. Make one call at a time. */
+  /** Adds the deliveries that have arrived in the inbox since the last call. Must not be called concurrently. */
   async read(): Promise<void> {
     const removed = (this.#removed = new Set());
     try {
@@ -239,7 +268,7 @@ class InboxIndex {
     this.#addresses.set(id, address);
   }
 
-  /** Returns the delivery's conversation, if the index had it. */
+  /** Removes a delivery and returns its conversation's address, or `undefined` if the delivery was not in the index. */
   remove(id: string): Address | undefined {
     const address = this.#addresses.get(id);
     this.#addresses.delete(id);

@@ -1,7 +1,7 @@
 /**
- * A page needs one object for a conversation, with all that it shows and does. This is that view model: an observable snapshot, paging, and
- * actions such as `send` and `markRead`. It reads through a `ConversationLoader`, and writes through `sendPost`. `types.ts` documents the methods.
- * Start at `#read`.
+ * The view model for one conversation: a single object that gives a page an observable snapshot, paging, and actions
+ * such as `send` and `markRead`. It reads through a `ConversationLoader` and writes through `sendPost`. The methods are
+ * documented in `types.ts`. Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -30,13 +30,19 @@ import type { Services } from "./services.js";
 import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
 
-/** `scan` reads this many pages at once. */
+/** The number of pages that `scan` reads per batch. */
 const SCAN_PAGES = 10;
 
-/** How many posts above its rows a view reads, to check and quote those that the rows name. */
+/**
+ * The maximum number of posts that a view reads before its first row, in order to check contexts and resolve quotations
+ * that refer to them.
+ */
 const EARLIER_POSTS_MAX = 512;
 
-/** A bad link reconnects often, and a poll costs up to 31 lookups. */
+/**
+ * The minimum interval between polls triggered by reconnecting. An unreliable connection reconnects often, and each
+ * poll costs up to 31 lookups.
+ */
 const RESUME_INTERVAL_MS = 60_000;
 
 /** @internal */
@@ -52,22 +58,28 @@ export class View implements ConversationView {
   readonly #live: LiveValue<ConversationSnapshot>;
   /** How the next read moves the window, which is the loaded range of the history. */
   #move: Move = "stay";
-  /** The result of the last read that has succeeded. */
+  /** The result of the last successful read. */
   #loaded: LoadedConversation | undefined;
-  /** The rows that the app has taken last. `send` and `markRead` assume that the person has seen these. */
+  /** The rows of the snapshot that the app received last. `send` and `markRead` assume that the user has seen them. */
   #shown: readonly Row[] = [];
-  /** The writes of the running calls of `markRead`. */
+  /** The pending writes of all in-flight calls to `markRead`. */
   readonly #markings = new Set<Promise<unknown>>();
   readonly #preview: InvitationPreview;
-  /** From the last unsubscription until the next subscription or load: whether the conversation has changed meanwhile. */
+  /**
+   * Whether the snapshot left behind when the last subscriber unsubscribed is still current. Reset to `undefined` by
+   * the next subscription or load.
+   */
   #leftSnapshot: "current" | "stale" | undefined;
   readonly #grace = new GracePeriod();
-  /** When the polls last began anew. It is on the wall clock, because the monotonic one stands still while a laptop sleeps. */
+  /**
+   * When the polling backoff was last reset. Uses the wall clock, because the monotonic clock stops while a laptop
+   * sleeps.
+   */
   #resumedAt = -Infinity;
-  /** Cancels the timer that `#refreshIn` has set. */
+  /** Cancels the timer set by `#refreshIn`. */
   #cancelTimer: (() => void) | undefined;
 
-  /** `written` is the address as the app gave it. */
+  /** Creates a view of the conversation at `written`, the address as the app passed it. */
   constructor(services: Services, written: Address) {
     bindMembers(this);
     const { endpoint } = services;
@@ -95,19 +107,28 @@ export class View implements ConversationView {
     return this.#live.isWatched;
   }
 
-  /** The app has asked for this view again. Unless it is on a page, its members may have changed unnoticed. */
+  /**
+   * Prepares a cached view for reuse when the app requests it again. Without a subscriber, the view may have missed
+   * changes to its members, so they are looked up again.
+   */
   reopen(): void {
     if (!this.isWatched) this.#roster.expire();
-    // A page would draw the old rows for a moment, and choose its scroll position by them.
+    // Discard stale rows, or the page would briefly render them and base its scroll position on them.
     if (this.#leftSnapshot === "stale") this.#live.set(LOADING);
   }
 
-  /** The conversation has changed. A view with a subscriber notices that by itself. */
+  /**
+   * Marks the snapshot of an unsubscribed view as stale after the conversation has changed. A view with a subscriber
+   * detects changes itself.
+   */
   invalidate(): void {
     if (this.#leftSnapshot === "current") this.#leftSnapshot = "stale";
   }
 
-  /** The endpoint is online again. The pauses of the polls have grown meanwhile, so a view that waits for news asks now. */
+  /**
+   * Resets the polling backoff and polls immediately if the view is empty or waiting for a member. Called when the
+   * endpoint is back online, because the backoff keeps growing while it is offline.
+   */
   resumePolls(): void {
     const { members, rows } = this.#live.get();
     const isWaiting = rows.length === 0 || members.some(({ isAwaited }) => isAwaited);
@@ -152,10 +173,10 @@ export class View implements ConversationView {
   }
 
   async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
-    // `onClick={markRead}` passes an event.
+    // `shown` may not be an array, because `onClick={markRead}` passes an event.
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
     if (this.#loaded === undefined || read.size === 0) return;
-    // Only the complete source knows what is unread.
+    // Rows that were read during the store's check carry no unread state, so reload them first.
     await this.#replaceEarlyRows();
     const loaded = this.#loaded;
     const { see, acknowledge } = marksFor(read, loaded);
@@ -165,7 +186,7 @@ export class View implements ConversationView {
       unread.acknowledge(this.address, acknowledge),
       this.#recollection.idle(),
     ]);
-    // The rows of an earlier call look read before they are stored, so this one has left them out.
+    // Wait for earlier calls too. Their rows appear read before the write has finished, so this call has skipped them.
     await Promise.all(this.#markings.add(marking)).finally(() => this.#markings.delete(marking));
   }
 
@@ -202,7 +223,7 @@ export class View implements ConversationView {
     const { endpoint, catalog, people } = this.#services;
     await this.#roster.checkMembership();
     const canAsk = options.ending ?? !endpoint.state.connection.isReadOnly;
-    // The answer of a blocked member would not be read.
+    // Do not ask a blocked member to confirm, because its response would never be read.
     const confirm = canAsk && !(await people.isBlocked(this.address, (await catalog.get()).blocked));
     return endpoint.export(this.address, { confirm, ...options });
   }
@@ -226,21 +247,24 @@ export class View implements ConversationView {
     await endpoint.block(agent);
   }
 
-  /** Waits for the endpoint to open, and reads again if the rows are from before that. */
+  /**
+   * Waits for the endpoint to open, then reloads the rows if they were read while the store was still being checked.
+   */
   async #replaceEarlyRows(): Promise<void> {
     if (this.#loaded?.source !== (await this.#services.sources.complete())) await this.#live.load();
   }
 
-  /** Returns what the context of a new post needs besides the rows. */
+  /** Returns the information, other than the rows, that is needed to write a new post's context. */
   async #recall(): Promise<Recalled> {
-    // The user can answer early rows, which have not been compared with the recollection.
+    // The user may be replying to rows shown during the store's check, which have not been compared with the
+    // recollection yet.
     if (this.#loaded) await this.#replaceEarlyRows();
     const loaded = this.#loaded;
     const discrepancies = this.#recollection.current.discrepanciesWith(loaded?.rows ?? []);
     return { ...discrepancies, lastRead: loaded && (await this.#lastReadAbove(loaded)) };
   }
 
-  /** Returns the post directly above the first unread one, if that is in an older page. */
+  /** Returns the post immediately before the first unread post, if that unread post precedes the loaded rows. */
   async #lastReadAbove({ buried, source }: LoadedConversation): Promise<Anchor | undefined> {
     const position = buried && (await this.#services.unread.positionOf(buried));
     if (position === undefined) return undefined;
@@ -250,11 +274,11 @@ export class View implements ConversationView {
 
   async #onReported(discrepancies: Discrepancies): Promise<void> {
     await this.#recollection.trySave((current) => current.answer(discrepancies));
-    // Expected: the error that the snapshot has now.
+    // Expected: the error is reported in the snapshot.
     await this.#live.load().catch(() => undefined);
   }
 
-  /** The move that shows the row with this key. */
+  /** Returns the window move that brings the row with this key into view. */
   async #moveTo(key: string): Promise<Move> {
     const { endpoint } = this.#services;
     await endpoint.opened;
@@ -269,10 +293,10 @@ export class View implements ConversationView {
   async #load(move?: Move): Promise<ConversationSnapshot> {
     this.#leftSnapshot = undefined;
     const isScroll = move === "older" || move === "newer";
-    // Scrolling does not cancel a jump that waits for its read.
+    // Scrolling must not override a jump that is still waiting for its read.
     if (move !== undefined && (this.#move === "stay" || !isScroll)) this.#move = move;
     if (!isScroll) await this.#services.sources.current().refresh();
-    // Expected: the error that the snapshot has now.
+    // Expected: the error is reported in the snapshot.
     return this.#live.load().catch(() => this.#live.get());
   }
 
@@ -310,13 +334,13 @@ export class View implements ConversationView {
     this.#move = "stay";
     const source = (await sources.current().canShow(address)) ? sources.current() : await sources.complete();
     const { invitations, blocked } = await source.listing();
-    // No row waits for this. Its answer causes another read, if it changes anything.
-    // Expected: the failure of the opening, which the snapshot gets too.
+    // Poll the members' devices in the background, so that the rows are not delayed. Any change triggers another read.
+    // Expected: a failure to open the endpoint, which the snapshot also reports.
     this.#roster.poll().catch(() => undefined);
-    // Without a subscriber, the view follows no events.
+    // Without a subscriber, the view receives no events, so anything may have changed.
     if (!this.isWatched) this.#loader.take("unknown");
-    // This fills a cache, so that the first rows do not wait for one read after the other.
-    // Expected: the error that `show` gets too.
+    // Prefetch the recollection into the cache, so that the first rows do not wait for two sequential reads.
+    // Expected: `show` receives the same error below.
     source.recollectionOf(address).catch(() => undefined);
     const loaded = await this.#loader.read(source, move);
     checkMembership(this.#written, loaded.members, endpoint);
@@ -364,7 +388,10 @@ export class View implements ConversationView {
     };
   }
 
-  /** The wait to show, and when time alone changes that. A post that is certified in time costs no call. */
+  /**
+   * Returns the wait for other members that the snapshot should show, if any, and the delay after which the passage of
+   * time alone changes that. A post that is certified within the grace period costs no call to `Endpoint.awaited`.
+   */
   async #waitIn({
     pending,
     total,
@@ -377,7 +404,7 @@ export class View implements ConversationView {
       return { changesInMs: Infinity };
     }
     const found = this.#grace.needsStart ? await endpoint.awaited(this.address) : undefined;
-    // Estimate: it only chooses what is shown.
+    // Estimate: the unchecked time is good enough, because it only affects what is displayed.
     const remainingMs = this.#grace.remainingMs(total, endpoint.now(), found && (found.since ?? -Infinity));
     if (remainingMs > 0) return { changesInMs: remainingMs };
     return { wait: found ?? (await endpoint.awaited(this.address)), changesInMs: Infinity };
@@ -389,7 +416,7 @@ export class View implements ConversationView {
     since: number | undefined,
   ): Promise<ConversationMember[]> {
     const { endpoint, people } = this.#services;
-    // Estimate: it only chooses what is shown.
+    // Estimate: the unchecked time is good enough, because it only affects what is displayed.
     const isLong = awaited.length > 0 && showsMoves(total, since, endpoint.now());
     const later = isLong ? await people.laterDevicesOf(members) : undefined;
     const shown = members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) }));

@@ -1,7 +1,7 @@
 /**
- * A page asks for the same *view*, the object that shows one conversation, again and again, and must neither read the store each time nor
- * keep every view for ever. So this is an LRU cache of one endpoint's views and lists. It also passes the endpoint's events to the caches
- * that they share.
+ * An LRU cache of one endpoint's conversation lists and *views* (the objects that each show one conversation). A page
+ * requests the same view repeatedly, and should neither read the store each time nor keep every view in memory
+ * indefinitely. This file also forwards the endpoint's events to the caches that the views and lists share.
  */
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address, AgentAddress } from "../rules/types.js";
@@ -16,11 +16,11 @@ import { valueKey } from "./rules/value_key.js";
 import type { Services } from "./services.js";
 import { View } from "./view.js";
 
-/** How many views without a subscriber keep their rows in memory. */
+/** The maximum number of views without a subscriber that keep their rows in memory. */
 const IDLE_VIEWS_MAX = 32;
 const LISTS_MAX = 8;
 
-/** The conversations whose state in `Endpoint.state` an event changes. */
+/** Returns the conversations whose part of `Endpoint.state` is changed by `event`, or `undefined` if there are none. */
 function affectedBy(event: EndpointEvent): Affected | undefined {
   switch (event.kind) {
     case "post":
@@ -41,11 +41,11 @@ function affectedBy(event: EndpointEvent): Affected | undefined {
 export class Views {
   readonly #services: Services;
   readonly #lines: Lines;
-  /** By their limits, the least recently used first. */
+  /** The cached conversation lists, keyed by limit, least recently used first. */
   readonly #lists = new Map<number, List>();
-  /** The least recently used first. */
+  /** The cached views, least recently used first. */
   readonly #views = new Map<Address, View>();
-  /** The lists' `blocked`, until the listing or one of these agents changes. */
+  /** The cached `blocked` field that all lists share. Valid until the listing or one of the blocked agents changes. */
   #blocked:
     | { readonly agents: readonly AgentAddress[]; readonly described: Promise<BlockedConversation[]> }
     | undefined;
@@ -55,7 +55,7 @@ export class Views {
     this.#lines = new Lines(this.#services);
   }
 
-  /** Follows the endpoint's events until it ends. */
+  /** Subscribes to the endpoint's events for the rest of the endpoint's lifetime. */
   start(): void {
     const { endpoint, changes, catalog, unread } = this.#services;
     changes.watch((affected, change) => {
@@ -83,7 +83,8 @@ export class Views {
   view(written: Address): View {
     const { endpoint } = this.#services;
     const { address } = addressesOf(written, endpoint.address);
-    // A group that omits this device may be refused, so it shares no view with the group that names it.
+    // A group address that omits this device may be rejected, so it must not share a view with the address that
+    // includes the device.
     const key = omitsDevice(written, endpoint) ? written : address;
     const view = this.#views.get(key) ?? new View(this.#services, key);
     this.#views.delete(key);

@@ -1,7 +1,8 @@
 /**
- * An address does not identify a deployment: one can have several addresses, and another can take its place. So when an endpoint opens,
- * this finds out which deployment answers. Its identifier selects the store. The key of its Registry, the service that signs agents' names,
- * shows whether the store really belongs to it. Start at `chooseStore`; see `docs/decisions/0016-store-openings.md`.
+ * Identifies the deployment behind an address when an endpoint opens. The address alone is not enough: a deployment can
+ * have several addresses, and a different deployment can take over an address. The deployment's identifier selects the
+ * store, and the key of its Registry (the service that signs agents' names) verifies that the store really belongs to
+ * that deployment. Start at `chooseStore`; see `docs/decisions/0016-store-openings.md`.
  */
 import { errorFields } from "../rules/log/line.js";
 import { settlementOf } from "../rules/util/settlement.js";
@@ -26,10 +27,16 @@ const GET_IDENTIFIER = rpcOf(ConfigurationService.method.getConfiguration, ({ id
 /** How long opening waits for an optional response before it continues offline. */
 export const OFFLINE_AFTER_MS = 2_000;
 
-/** An identifier has no whitespace (CONF-002), so the parts of a store's name can not run into each other. */
+/**
+ * Matches a valid deployment identifier. Identifiers contain no whitespace (CONF-002), which keeps the parts of a
+ * store's name unambiguous.
+ */
 const IDENTIFIER = /^\P{White_Space}{1,256}$/u;
 
-/** A connection to `url`. Throws the {@link ConclaveError} `invalid-options` for a wrong argument. */
+/**
+ * Creates a connection to `url`. Throws a {@link ConclaveError} with the code `invalid-options` if an argument is
+ * invalid.
+ */
 export function connectTo(url: string | URL, credential: Credential | undefined, http: HttpOptions): Connection {
   try {
     return new Connection(baseAddress(url), credential, http);
@@ -53,20 +60,23 @@ export async function identify(host: PlatformHost, connection: Connection, signa
   });
 }
 
-/** The form in which a store records an address. Both names of this machine are one address. */
+/**
+ * Normalises a deployment's URL to the form that a store records, in which `localhost` and `127.0.0.1` are the same
+ * address.
+ */
 export const storedAddress = (url: string): string =>
   url.replace(/^(https?:\/\/)localhost(?=[:/]|$)/, (_, scheme: string) => `${scheme}127.0.0.1`);
 
-/** The store that `open` uses. */
+/** The store that `Endpoint.open` has selected. */
 export interface StoreChoice {
   readonly store: string;
-  /** The result of {@link askForRegistryKey}, if that call has begun. */
+  /** The result of {@link askForRegistryKey}, if that request has already been started. */
   readonly registryKey?: Promise<string | undefined>;
-  /** Records which deployment the store belongs to. Call it when the store has opened. */
+  /** Records which deployment the store belongs to. Call it once the store has opened. */
   remember?(): Promise<unknown>;
 }
 
-/** Finds an agent's default store. Waits for the deployment's identifier only if the agent may exist already. */
+/** Selects an agent's default store. Waits for the deployment's identifier only if the agent may already exist. */
 export async function chooseStore(
   host: PlatformHost,
   connection: Connection,
@@ -82,14 +92,15 @@ export async function chooseStore(
   };
   const first = await host.firstStore?.(url, name);
   if (first !== undefined) {
-    // Without an answer, the next `open` finds the store by its address.
+    // Fetch the identifier in the background. If that fails, the next `open` finds the store by the deployment's
+    // address.
     const answer = fetchIdentifier(connection, { signal })
       .then((identifier) => remember(url, identifier))
       .catch(log.onFailure("identifying the deployment"));
     return { store: first, remember: () => answer.then((identifier) => identifier && remember(first, identifier)) };
   }
   const registryKey = askForRegistryKey(connection);
-  // Opening may fail before it looks at the answer.
+  // Prevent an unhandled rejection, because opening may fail before `registryKey` is awaited.
   void settlementOf(registryKey);
   const identifier = await identify(host, connection, signal);
   const store = await host.defaultStore(identifier, url, name);
@@ -100,7 +111,10 @@ export async function chooseStore(
   };
 }
 
-/** Like {@link identify}, without the fallback. */
+/**
+ * Fetches and validates the deployment's identifier. Unlike {@link identify}, does not fall back to the last known
+ * identifier.
+ */
 export async function fetchIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
   try {
     const identifier = await askForIdentifier(connection, options);
@@ -113,12 +127,13 @@ export async function fetchIdentifier(connection: Connection, options: UnaryOpti
 }
 
 /**
- * Returns the Registry's key at this tab's address, or `undefined` if it is unreachable: endpoints can open offline.
+ * Fetches the Registry's public key through this tab's connection. Returns `undefined` if the Registry is unreachable,
+ * so that an endpoint can open offline.
  *
  * @throws {@link ConclaveError} `unauthenticated`.
  */
 export async function askForRegistryKey(connection: Connection): Promise<string | undefined> {
-  // Unlike `timeoutMs`, a signal also limits the wait for a credential.
+  // Use a signal instead of `timeoutMs`, because a signal also limits the wait for a credential.
   try {
     return await withDeadline({ ms: OFFLINE_AFTER_MS }, undefined, (signal) =>
       callOnce(connection, GET_SIGNER, {}, { signal }),
@@ -130,12 +145,15 @@ export async function askForRegistryKey(connection: Connection): Promise<string 
   }
 }
 
-/** Returns the identifier that the deployment publishes. Throws a {@link CallFailure}. */
+/**
+ * Requests the identifier that the deployment publishes, without validating it. Rejects with a {@link CallFailure} if
+ * the call fails.
+ */
 export function askForIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
   return callOnce(connection, GET_IDENTIFIER, {}, { isPublic: true, ...options });
 }
 
-/** Converts the failure of a call during opening. */
+/** Converts the failure of a call made while opening an endpoint into a `ConclaveError`. */
 export function openError({ url }: Connection, cause: unknown): ConclaveError {
   const end = unexpectedEnd(cause);
   const code = credentialCodeOf(end);

@@ -1,6 +1,6 @@
 /**
- * Several people can use one browser, and each needs her own store. For an endpoint that is opened without a name, this finds out who
- * is logged in (decision 0065).
+ * Determines which user is logged in, for an endpoint that is opened without a name (decision 0065). Several users can
+ * share one browser, and each needs a separate store.
  */
 import { callOnce, rpcOf } from "../backend/calls.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
@@ -14,16 +14,21 @@ import { userIdOf } from "../rules/addresses.js";
 
 const GET_CALLER = rpcOf(RegistryService.method.getCaller, (caller) => caller);
 
-/** The person who is logged in. The agent of each of her browsers is called a *device*. */
+/** The logged-in user. Each of the user's browsers has its own agent, called a *device*. */
 export interface Login {
   readonly user: UserAddress;
   /**
-   * A hash of the user's id. It replaces the agent's name in the store's name and in messages between tabs. No agent's name looks like it.
+   * A hash of the user's id, used instead of the agent's name in the store's name and in messages between tabs. It can
+   * never collide with an agent's name.
    */
   readonly principalId: string;
 }
 
-/** @throws {@link ConclaveError} `invalid-options` */
+/**
+ * Validates a `user:` address and returns its `Login`.
+ *
+ * @throws {@link ConclaveError} `invalid-options`
+ */
 export async function loginOf(user: unknown): Promise<Login> {
   const userId = userIdOf(user);
   if (userId === undefined) throw invalidOptions("`user` is not `user:` and an id of 1 to 256 bytes");
@@ -31,7 +36,8 @@ export async function loginOf(user: unknown): Promise<Login> {
 }
 
 /**
- * Asks the deployment who is logged in. If it does not answer, only the app can know: the last user of this browser may have left.
+ * Asks the deployment which user is logged in. If the deployment does not respond, falls back to `user` if the app has
+ * supplied it. The browser's previous user is not a safe fallback, because that user may have left.
  *
  * @throws {@link ConclaveError}, or the signal's reason.
  */

@@ -1,4 +1,4 @@
-// What counts as a sign that the person is at this device.
+// Tests which events count as a sign that the user is present at this device.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

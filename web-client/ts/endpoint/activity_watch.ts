@@ -1,23 +1,31 @@
 /**
- * A new conversation should go to the device at which its user is. A running endpoint does not show that: a push or a hidden tab runs one too.
- * So each tab watches for signs of the person, and passes them to the store's owner, which tells the Registry (`owner/opened_reports.ts`).
+ * Detects when the user is present at this device, so that new conversations go to the device that is actually in use.
+ * A running endpoint is not enough evidence, because a push or a hidden tab also runs one. Each tab therefore watches
+ * for user activity and reports it to the store owner (the tab or worker that runs the engine), which informs the
+ * Registry (`owner/opened_reports.ts`).
  */
 import type { Activity } from "../rules/users/report_throttle.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
-/** A laptop's page stays visible and focused while she looks at her phone. Then only these show that she is back. */
+/**
+ * The input events that count as user activity. A laptop's page stays visible and focused while the user looks at a
+ * phone, so only input shows that the user is back.
+ */
 const INPUTS = ["keydown", "pointerdown", "wheel"];
 
-/** Inputs come in bursts, and each that is passed on is a message to the owner. */
+/**
+ * The minimum interval between reports of user input. Input events arrive in bursts, and each report costs a message to
+ * the store owner.
+ */
 const INPUT_INTERVAL_MS = 1_000;
 
 export class ActivityWatch {
   readonly #client: EndpointClient;
-  /** `undefined` in a worker, and outside browsers. */
+  /** The page's document, or `undefined` in a worker and outside browsers. */
   readonly #page = globalThis.document as Document | undefined;
   #inputAt = -Infinity;
 
-  /** Watches until the endpoint ends. */
+  /** Starts watching for user activity until the endpoint ends. */
   constructor(client: EndpointClient) {
     this.#client = client;
     const page = this.#page;
@@ -25,7 +33,7 @@ export class ActivityWatch {
     if (page === undefined) return;
     this.#listen(page, "visibilitychange", () => this.#tellOwner(page.hidden ? "leave" : "look"));
     this.#listen(page.defaultView, "focus", () => this.#note("look"));
-    // It captures, because an app may stop an event.
+    // Listen in the capture phase, because the app may stop an event's propagation.
     for (const type of INPUTS) this.#listen(page, type, () => this.#onInput(), { capture: true, passive: true });
   }
 
@@ -45,12 +53,12 @@ export class ActivityWatch {
   }
 
   #tellOwner(activity: Activity): void {
-    // Expected: the end or the pause of the endpoint, which it reports itself.
+    // Expected: the endpoint has ended or is paused, and reports that itself.
     this.#client.call("noteActivity", [activity]).catch(() => undefined);
   }
 
   #listen(target: EventTarget | null, type: string, listener: () => void, options?: AddEventListenerOptions): void {
-    // Not the option `signal`: jsdom refuses a signal of Node's.
+    // Remove the listener manually instead of using the `signal` option, because jsdom rejects Node's `AbortSignal`.
     target?.addEventListener(type, listener, options);
     void this.#client.closed.then(() => target?.removeEventListener(type, listener, options));
   }

@@ -1,7 +1,10 @@
-/** Code that waits on an endpoint must stop with an error when the endpoint ends. `Endpoint.closed` has none after a normal close. */
+/**
+ * Provides the error with which code that waits on an endpoint should fail when the endpoint ends. `Endpoint.closed` is
+ * not enough, because it resolves without an error after a normal close.
+ */
 import { ConclaveError } from "../rules/errors.js";
 
-/** Resolves, when the endpoint has ended, with the error that its reads throw from then on. */
+/** Waits for the endpoint to end, and resolves with the error that its reads throw from then on. */
 export async function closingOf(endpoint: {
   readonly closed: Promise<ConclaveError | undefined>;
 }): Promise<ConclaveError> {

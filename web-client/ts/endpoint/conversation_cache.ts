@@ -1,8 +1,9 @@
 /**
- * An agent in a Durable Object can have more conversations than fit into memory. So its engine keeps a conversation in memory only
- * while it has work. The others wait in the store, in a queue by due time.
+ * Controls which conversations the engine keeps in memory. An agent in a Durable Object can have more conversations
+ * than fit in memory, so its engine keeps a conversation loaded only while there is work to do on it. The rest wait in
+ * the store, in a queue ordered by due time.
  *
- * This controls that cache; `src/endpoint/lazy_loading.rs` is the other side.
+ * The Rust side is in `src/endpoint/lazy_loading.rs`.
  */
 import type { Address } from "../rules/types.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
@@ -15,35 +16,45 @@ export class ConversationCache {
     this.#client = client;
   }
 
-  /** Durably queues the conversation of a topic, in base64url, for loading, unless it has read the envelope with this id. */
+  /**
+   * Durably queues the conversation on `topic` (base64url) for loading, unless the engine has already read the envelope
+   * with this `sequenceId`.
+   */
   markDue(topic: string, sequenceId: string): Promise<void> {
     return this.#client.call("markDue", [topic, sequenceId]);
   }
 
-  /** Loads a conversation, if there is one at this canonical address. */
+  /** Loads the conversation at this canonical address into memory, if it exists. */
   load(address: Address): Promise<void> {
     return this.#client.call("load", [address]);
   }
 
-  /** Loads a conversation, and resolves when it has read all that the backend has now. */
+  /** Loads a conversation, and resolves once the engine has read everything that the backend currently has for it. */
   catchUp(address: Address, signal: AbortSignal): Promise<void> {
     return this.#client.call("catchUp", [address], signal);
   }
 
-  /** A number that changes when all push subscriptions must be made again. Only a sweep makes them; see `step`. */
+  /**
+   * Returns the current push round, a number that changes whenever all push subscriptions must be recreated. Only a
+   * sweep recreates them; see `step`.
+   */
   round(): Promise<number> {
     return this.#client.call("pushRound", []);
   }
 
   /**
-   * Takes one step of a *sweep*, which renews the push subscriptions and finds envelopes whose webhook was lost, or of a *scrub*, which
-   * verifies the store. `after` is a cursor, and empty at first. Returns the next cursor, or `undefined` at the end.
+   * Runs one step of a *sweep*, which renews the push subscriptions and finds envelopes whose webhook was lost, or of a
+   * *scrub*, which verifies the store. `after` is the cursor from the previous step, or an empty string for the first
+   * step. Returns the next cursor, or `undefined` when the job is complete.
    */
   step(job: "sweep" | "scrub", after: string): Promise<string | undefined> {
     return this.#client.call(job, [after]);
   }
 
-  /** Unloads everything, before the endpoint closes. Returns the earliest due time, in milliseconds since the epoch. */
+  /**
+   * Unloads all conversations before the endpoint closes. Returns the earliest time at which one is due, in
+   * milliseconds since the epoch, or `Infinity` if none is.
+   */
   async unloadAll(): Promise<number> {
     return (await this.#client.call("unloadAll", [])) ?? Infinity;
   }

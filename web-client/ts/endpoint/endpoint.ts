@@ -1,9 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /**
- * An app needs one object for its agent, wherever the engine runs: in this tab, in a worker or in another tab. `Endpoint` is that facade.
- * Its methods check their options, and pass the call to the engine through `#client`. Start at `Endpoint.open`.
+ * Defines `Endpoint`, the facade through which an app uses its agent, whether the engine runs in this tab, in a worker
+ * or in another tab. Its methods validate their options and forward the call to the engine through `#client`. Start at
+ * `Endpoint.open`.
  *
- * The file is long because its comments are the API's reference. Logic belongs in the parts beside it.
+ * The file is long because its comments are the API reference. Logic belongs in the neighbouring modules.
  */
 import type { Connection } from "../backend/transport/connection.js";
 import { type Statistics, summary } from "../backend/transport/statistics.js";
@@ -69,31 +70,36 @@ import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } 
 import { UserRegistry } from "./user_registry.js";
 import { type Values, valuesOf } from "./values.js";
 
-/** How long `close` waits until everything is sent. */
+/** How long `close` waits for outgoing messages to be sent. */
 const DRAIN_MS = 3_000;
 
-/** How to open an endpoint. */
+/** The options of `Endpoint.open`. */
 export type OpenOptions = DeploymentOptions & EndpointOptions;
 
-/** The options of `Endpoint.arrive`: those of `Endpoint.open`. The file gives the name, and the default for `url`. */
+/**
+ * The options of `Endpoint.arrive`. They match those of `Endpoint.open`, except that the agent's name and the default
+ * `url` come from the file.
+ */
 export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
 
 /** The options of `Endpoint.open`, apart from those that select the deployment. */
 export interface EndpointOptions extends SetupOptions {
   /**
    * Called with the endpoint while its store is still being checked, so that a page can show `conversations` and a
-   * `conversation` at once. They have only certified posts until the check ends, and no unread marks or invitations.
+   * `conversation` immediately. Until the check finishes, these contain only certified posts, with no unread state or
+   * invitations.
    *
-   * Calls that would sign or change anything wait until the endpoint is open. If `Endpoint.open` rejects, the rows give way to its error. Otherwise it
-   * resolves with the same endpoint.
+   * Calls that would sign or change anything wait until the endpoint is open. If `Endpoint.open` rejects, its error
+   * replaces the rows. Otherwise it resolves with the same endpoint.
    *
-   * It is not called if there is no post to show, if another tab has the store open, or with `verifyAll` or `readOnly`.
+   * The callback is not called if there are no posts to show, if another tab has the store open, or if `verifyAll` or
+   * `readOnly` is set.
    */
   readonly onReadable?: (endpoint: Endpoint) => void;
 }
 
 /**
- * One agent, its store and its connection.
+ * A handle to one local agent, with its store and its connection to the deployment.
  *
  * @example
  * ```ts
@@ -110,32 +116,37 @@ export class Endpoint {
   readonly name: string;
   /** The local agent's address, for others to send to. */
   readonly address: AgentAddress;
-  /** The user whose device this agent is; `undefined` if it was opened with a `name`. */
+  /** The user that this device belongs to, or `undefined` if the endpoint was opened with a `name`. */
   readonly user: UserAddress | undefined;
-  /** Small values that are stored with the agent, and that all its tabs share. */
+  /** Key-value storage for small values, persisted with the agent and shared by all its tabs. */
   readonly values: Values;
   /**
-   * The same values, but their quota refuses no write. It is for the writes that finish work which the quota has admitted.
+   * The same storage as `values`, but with writes exempt from the quota. Use it for writes that complete work which the
+   * quota has already admitted.
    *
    * @internal
    */
   readonly exemptValues: Values;
   /** @internal */
   readonly early: EarlyStore | undefined;
-  /** @internal Settles like `Endpoint.open`. With `onReadable`, an app has its endpoint before that. */
+  /** @internal Settles when `Endpoint.open` does. With `onReadable`, the app receives the endpoint before that. */
   readonly opened: Promise<void>;
-  /** The absolute path of the store's file; `undefined` in a browser, and for a store in memory. */
+  /** The absolute path of the store's file, or `undefined` in a browser and for an in-memory store. */
   readonly storeFile: string | undefined;
   /**
    * Resolves when the endpoint has ended: with `undefined` after `close`, otherwise with the failure that ended it.
    * Later calls reject with the class, code and message of that failure.
    */
   readonly closed: Promise<ConclaveError | undefined>;
-  /** Like {@link checkedNow}, for a time that is only shown. It cannot wait, so it is ahead for a moment if the local clock is set ahead. */
+  /**
+   * Returns the current time like {@link checkedNow}, but synchronously. Use it only for display: it cannot wait for
+   * the deployment, so it is briefly too far ahead after the local clock has been set forward.
+   */
   readonly now: () => number;
   /**
-   * Resolves with the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock.
-   * If the local clock has jumped or the device has slept, it first asks the deployment, for two seconds at most. It never rejects.
+   * Resolves with the current time for use in {@link withContext}, in milliseconds since the epoch. Once the endpoint
+   * has connected, the time follows the deployment's clock. If the local clock has jumped or the device has slept, the
+   * deployment is queried first, with a two-second timeout. Never rejects.
    */
   readonly checkedNow: () => Promise<number>;
   /** @internal */
@@ -149,7 +160,8 @@ export class Endpoint {
   /** @internal */
   readonly pendingSends: PendingSends;
   /**
-   * `undefined` unless the endpoint loads its conversations lazily, as in a Durable Object.
+   * Controls which conversations are in memory. `undefined` unless the endpoint loads its conversations lazily, as in a
+   * Durable Object.
    *
    * @internal
    */
@@ -157,7 +169,7 @@ export class Endpoint {
 
   /** Sends calls to the engine, in whichever tab or worker it runs. */
   readonly #client: EndpointClient;
-  /** The platform's storage and locks: those of a browser, of Node or of a Durable Object. */
+  /** The storage and locks of the current platform: a browser, Node or a Durable Object. */
   readonly #host: Host;
   readonly #settings: EndpointSettings;
   readonly #files: Files;
@@ -195,29 +207,32 @@ export class Endpoint {
   }
 
   /**
-   * Opens the agent's store, registers the name if this store has not done so, and connects. Without a `name`, the agent is a
-   * device of the user who is logged in: each browser gets its own, and so does each user of one browser.
+   * Opens the agent's store, registers its name if this store has not already done so, and connects. Without a `name`,
+   * the agent is a device of the logged-in user, with a separate device for each combination of user and browser.
    *
-   * The store belongs to the deployment's identifier, so every address of a deployment opens the same agent. A second address needs
-   * `confirmAddress` once. At an address that was used before, the endpoint also opens offline and connects when it can.
+   * The store is tied to the deployment's identifier, so every address of a deployment opens the same agent. Using a
+   * second address requires `confirmAddress` the first time. At an address that has been used before, the endpoint can
+   * also open offline, and connects when it can.
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
   static async open(options: OpenOptions): Promise<Endpoint> {
     checkOpenOptions(options);
     const endpoint = await openEndpoint(options, (...parts) => new Endpoint(...parts));
-    // A sandboxed frame may not use service workers.
+    // This can fail, for example because a sandboxed frame is not allowed to use service workers.
     if (endpoint.#host === browser)
       servePushInPage(endpoint).catch(endpoint.log.onFailure("watching the push subscription"));
     return endpoint;
   }
 
   /**
-   * Creates a store from the file of {@link Endpoint.move}, and opens the agent with its history and its unsent posts.
+   * Creates a store from a file produced by {@link Endpoint.move}, and opens the agent with its history and unsent
+   * posts.
    *
-   * **Use the file once, then delete it. It is not a backup:** a second arrival would not know what the first has signed.
+   * **Use the file once, then delete it. It is not a backup:** a second copy of the agent would not know what the first
+   * has signed.
    *
-   * If the store was created but opening fails, for example with `unauthenticated`, continue with {@link Endpoint.open}.
+   * If the store was created but opening fails, for example with `unauthenticated`, retry with {@link Endpoint.open}.
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
@@ -227,8 +242,9 @@ export class Endpoint {
   }
 
   /**
-   * Makes the file of a moved agent again, after a failed download, a crash or a forgotten passphrase. Use it only if the agent
-   * has not arrived anywhere. After it has, delete the old store with {@link Endpoint.reset}.
+   * Recreates the transfer file of an agent that has been moved, for example after a failed download, a crash or a
+   * forgotten passphrase. Use it only if the agent has not yet been imported anywhere with `Endpoint.arrive`. Once it
+   * has, delete the old store with {@link Endpoint.reset}.
    *
    * @throws {@link ConclaveError}
    */
@@ -237,8 +253,8 @@ export class Endpoint {
   }
 
   /**
-   * Reports what opening this store would do. It writes and creates nothing, and works while another page has the store
-   * open.
+   * Reports what opening this store would do, without writing or creating anything. Works even while another page has
+   * the store open.
    *
    * @throws {@link ConclaveError}
    */
@@ -258,28 +274,31 @@ export class Endpoint {
   }
 
   /**
-   * Deletes a store, including the agent's key, its history and its unsent posts. The name stays registered to the
-   * deleted key, so open under another name, unless the deployment has lost its data too.
+   * Deletes a store, including the agent's key, history and unsent posts. The name stays registered to the deleted key,
+   * so use a different name afterwards, unless the deployment has lost its data too.
    *
-   * @throws {@link ConclaveError} if the store is selected by `url` and the deployment does not answer.
+   * @throws {@link ConclaveError} if the store is selected by `url` and the deployment does not respond.
    */
   static async reset(options: StoreOptions): Promise<void> {
     return new SelectedStore(options).reset();
   }
 
   /**
-   * Sends a post to an agent or a group. Resolves when the post is certified: signed and stored by a quorum of the
-   * members, including this agent. A string is sent as one text part. With `{ until: "stored" }`, it waits only for the store.
-   * Until the post is stored, a browser asks the person before it leaves the page.
+   * Sends a post to an agent or a group. Resolves when the post is certified, that is, signed and stored by a quorum of
+   * the members, including this agent. A string is sent as a single text part. With `{ until: "stored" }`, resolves as
+   * soon as the post is stored locally. Until the post is stored, a browser asks the user to confirm before leaving the
+   * page.
    *
-   * Posts to one conversation are certified in the order of the calls, even if the caller does not wait in between. The members can
-   * read a post before that, from its stage `sent` on. To leave without waiting for them, see {@link Endpoint.settled}.
+   * Posts to one conversation are certified in call order, even if the caller does not await each call. Members can
+   * read a post before it is certified, from the `sent` stage onwards. To exit without waiting for the other members,
+   * see {@link Endpoint.settled}.
    *
-   * Sending makes **every member** known, each with a storage quota, so check the members before you answer a stranger's group.
-   * After a {@link QuotaEvent}, your own posts to that conversation also wait for {@link Endpoint.accept}.
+   * Sending marks **every member** as known and grants each a storage quota, so check the members before replying in a
+   * stranger's group. After a {@link QuotaEvent}, your own posts to that conversation also wait for
+   * {@link Endpoint.accept}.
    *
-   * @throws {@link ConclaveError}, or the signal's reason. A post that was recorded before the signal
-   * aborted is still sent.
+   * @throws {@link ConclaveError}, or the signal's reason. A post that was stored before the signal aborted is still
+   *   sent.
    */
   async send<Parts extends Content<unknown>>(
     to: Address,
@@ -292,11 +311,13 @@ export class Endpoint {
   }
 
   /**
-   * Like {@link Endpoint.send}, but safe to repeat: all calls with one `key` in one conversation make one post, from any tab and
-   * after any restart. Each resolves with that post. A key has 1 to 256 bytes, and never leaves this agent's store.
-   * A call that differs only in its {@link withContext context}, even in `replyTo`, is a repeat. The post keeps its first context.
+   * Sends a post like {@link Endpoint.send}, but idempotently: all calls with the same `key` in one conversation create
+   * a single post and resolve with it, from any tab and across restarts. The key is 1 to 256 bytes long and never
+   * leaves this agent's store. A call that differs only in its {@link withContext context}, including `replyTo`, counts
+   * as a repeat, and the post keeps its original context.
    *
-   * @throws the errors of `send`. The code is `idempotency-conflict` if the key has a post with another content.
+   * @throws the errors of `send`. The code is `idempotency-conflict` if the key has already been used for a post with
+   *   different content.
    */
   async sendOnce<Parts extends Content<unknown>>(
     to: Address,
@@ -310,9 +331,10 @@ export class Endpoint {
   }
 
   /**
-   * Returns the post that {@link Endpoint.sendOnce} has recorded under `key`, or `undefined`. Needs no network.
+   * Returns the post that {@link Endpoint.sendOnce} has stored under `key`, or `undefined` if there is none. Works
+   * offline, and keys never expire.
    *
-   * Call it before `sendOnce` if each attempt makes another text or uploads a file. A key never expires.
+   * Call it before `sendOnce` if each attempt would generate different text or upload a file.
    *
    * @throws {@link ConclaveError} for an invalid address or key, or if the endpoint is closed.
    */
@@ -321,12 +343,13 @@ export class Endpoint {
   }
 
   /**
-   * Encrypts a file of up to 25 MiB and uploads it. Resolves, when the deployment has it, with a part for {@link Endpoint.send}.
-   * An `AgentObject` attaches and downloads files of up to 8 MiB.
-   * The part contains the key, so whoever gets the post or an export of it can read the file.
+   * Encrypts and uploads a file of up to 25 MiB. Once the deployment has stored it, resolves with a content part for
+   * {@link Endpoint.send}. In an `AgentObject`, uploads and downloads are limited to 8 MiB. The part contains the
+   * decryption key, so anyone who receives the post or an export of it can read the file.
    *
-   * One part can go to several conversations. Sending it again does not make the deployment keep the file longer: download the file
-   * and attach it again. A tab runs four transfers at once, and each holds its whole file in memory.
+   * The same part can be sent to several conversations, but resending it does not extend how long the deployment keeps
+   * the file. To do that, download the file and attach it again. Each tab runs up to four transfers concurrently, and
+   * each transfer holds its whole file in memory.
    *
    * @example
    * ```ts
@@ -341,11 +364,12 @@ export class Endpoint {
   }
 
   /**
-   * Downloads one of {@link readFiles}, checks its hashes and decrypts it. A file that this store has kept needs no network.
-   * The result has the author's type only if that type runs no script, and `application/octet-stream` otherwise.
+   * Downloads a file returned by {@link readFiles}, verifies its hashes and decrypts it. Files that this store has
+   * cached are available offline. The blob has the media type declared by the author only if that type cannot run
+   * scripts, and `application/octet-stream` otherwise.
    *
-   * The store keeps up to 1,000 files and 256 MiB, and adds none while the site uses half of its quota. {@link Endpoint.move} leaves them
-   * behind.
+   * The store caches up to 1,000 files and 256 MiB, and stops caching while the site uses half of its storage quota or
+   * more. {@link Endpoint.move} does not transfer cached files.
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
@@ -355,11 +379,11 @@ export class Endpoint {
   }
 
   /**
-   * Iterates over other members' messages: first the unacknowledged ones, then new ones as they are certified. Only one
-   * iteration gets them at a time, in all tabs; see {@link MessagesOptions.takeOver}. After it ends or `signal` aborts, the
-   * next iteration starts at the oldest unacknowledged message.
+   * Iterates over other members' messages: first the unacknowledged ones, then new ones as they are certified. Across
+   * all tabs, only one iterator receives messages at a time; see {@link MessagesOptions.takeOver}. After that iterator
+   * ends or its `signal` aborts, the next one starts at the oldest unacknowledged message.
    *
-   * Iterating throws {@link ConclaveError}.
+   * Iteration can throw {@link ConclaveError}.
    */
   messages(options: MessagesOptions = {}): AsyncReader<Delivery> {
     checkOptions.messages(options);
@@ -367,10 +391,11 @@ export class Endpoint {
   }
 
   /**
-   * Iterates over the unacknowledged messages, oldest first. Unlike {@link messages}, any number of readers can do so at once, also
-   * in other tabs or processes, and each sees every message. Use it to count messages, or to wake whoever handles them.
+   * Iterates over the unacknowledged messages, oldest first. Unlike {@link messages}, this allows any number of
+   * concurrent readers, including in other tabs or processes, and each sees every message. Use it to count messages, or
+   * to wake the code that handles them.
    *
-   * Iterating throws {@link ConclaveError}, also when the endpoint is closed.
+   * Iteration can throw {@link ConclaveError}, for example when the endpoint is closed.
    */
   inbox(options: InboxOptions = {}): AsyncIterableIterator<Delivery> {
     checkOptions.inbox(options);
@@ -378,14 +403,14 @@ export class Endpoint {
   }
 
   /**
-   * Reads a conversation's certified posts, oldest first, from this agent's own store. `await` returns one page, and
-   * `for await` yields every post. Both read a snapshot that excludes later posts. Each post's row, hashes and
-   * signatures are verified, as at start-up.
+   * Reads a conversation's certified posts from this agent's own store, oldest first. `await` returns one page, and
+   * `for await` yields every post. Both read from a snapshot that excludes posts certified later. Each post's stored
+   * row, hashes and signatures are verified, as at start-up.
    *
-   * Pass `last` to read only the most recent posts. A conversation that has not begun has an empty history.
+   * Pass `last` to read only the most recent posts. A conversation that has not started has an empty history.
    *
-   * Nothing is read until you await or iterate. Reading throws {@link ConclaveError}; a `corrupt` error names the
-   * invalid row.
+   * Nothing is read until you await or iterate. Reading can throw {@link ConclaveError}; a `corrupt` error identifies
+   * the invalid row.
    */
   history(address: Address, options: HistoryOptions = {}): History {
     checkOptions.history(options);
@@ -393,20 +418,23 @@ export class Endpoint {
   }
 
   /**
-   * Releases a continuation's snapshot, which invalidates all its continuations. Calling this is optional: beyond
-   * 64 snapshots, the least recently used is released automatically.
+   * Releases the history snapshot behind a continuation (a page's `next` token), which invalidates all continuations of
+   * that snapshot. Calling this is optional: beyond 64 snapshots, the least recently used one is released
+   * automatically.
    */
   releaseHistory(continuation: string): void {
     this.#snapshots.release(continuation);
   }
 
   /**
-   * Says when the backend got the posts with these hashes from their authors, announced or certified, in milliseconds since the epoch.
-   * No member can set this time back, and it does not depend on when this agent has read the post. A text that replaces an announced one
-   * has another hash, and so its own time. The time is not signed, and no export has it.
+   * Returns the times at which the backend received the posts with these hashes from their authors, in milliseconds
+   * since the epoch. Works for both announced and certified posts. No member can backdate these times, and they do not
+   * depend on when this agent read the posts. A text that replaces an announced one has a different hash, and therefore
+   * its own time. The times are not signed and are not included in exports.
    *
-   * It is `undefined` for this agent's own posts, and for a post that it has only got as a record: after a restore of the backend, from an
-   * author who hid the proposal from it, or, except in an `AgentObject`, after it was away from a group of four or more.
+   * The time is `undefined` for this agent's own posts, and for posts that it received only as certified records. That
+   * happens after a restore of the backend, if the author withheld the proposal from this agent, or (except in an
+   * `AgentObject`) after this agent was offline in a group of four or more.
    *
    * @example
    * ```ts
@@ -423,10 +451,11 @@ export class Endpoint {
   }
 
   /**
-   * Says whom a conversation awaits and since when, or `undefined` if it awaits no other member. Every post waits for a moment, so look at
-   * `since` before you name anybody.
+   * Returns which members a conversation is waiting for and since when, or `undefined` if it is not waiting for any
+   * other member. Every post waits briefly, so check `since` before telling the user who is missing.
    *
-   * It is what this agent has read so far, and no proof. An author who signs different proposals for different members makes them seem missing.
+   * The result reflects what this agent has read so far and is not proof: an author who signs different proposals for
+   * different members can make those members appear to be missing.
    *
    * @throws {@link ConclaveError} `invalid-address`
    */
@@ -447,10 +476,11 @@ export class Endpoint {
   }
 
   /**
-   * Exports a conversation's certified history as a file that `verify` can check anywhere. This agent signs where the
-   * history ends, and the Registry dates the file's hash. With `confirm`, the other members sign the end too.
+   * Exports a conversation's certified history as a file that `verify` can check anywhere. This agent signs a statement
+   * of where the history ends, and the Registry timestamps the file's hash. With `confirm`, the other members sign the
+   * end too.
    *
-   * It also works offline. The result's `missing` then lists what the file lacks.
+   * Exporting also works offline, in which case the result's `missing` lists what could not be included.
    *
    * @example
    * ```ts
@@ -468,9 +498,9 @@ export class Endpoint {
   }
 
   /**
-   * Iterates over the names that the Registry lists, in no useful order.
+   * Iterates over the agents that the Registry lists, in no particular order.
    *
-   * Iterating throws the {@link ConclaveError} `network-unavailable`, or the signal's reason.
+   * Iteration can throw a {@link ConclaveError} with the code `network-unavailable`, or the signal's reason.
    */
   async *agents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AgentAddress> {
     checkOptions.onlySignal(options);
@@ -482,10 +512,12 @@ export class Endpoint {
   }
 
   /**
-   * Whether the Registry knows an agent. Use it to check a name before a post is written. Nothing is sent to that agent.
+   * Resolves with whether `agent` is registered with the Registry. Use it to check a name before the user writes a
+   * post. Nothing is sent to that agent.
    *
-   * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `invalid-address` or
-   * `network-unavailable`, and if the endpoint is closed. Or the signal's reason.
+   * @throws {@link ConclaveError} if the lookup fails in a way that would also fail a send, for example with
+   *   `invalid-address` or `network-unavailable`, or if the endpoint is closed. Throws the signal's reason if the
+   *   signal aborts.
    */
   async isRegistered(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<boolean> {
     checkOptions.onlySignal(options);
@@ -495,8 +527,9 @@ export class Endpoint {
   }
 
   /**
-   * Returns 60 digits, in groups of five, that both agents see if they have each other's real keys. Compare them in person or
-   * on a call. Until then, you trust the Registry to have given you the right key. Nothing is sent to the other agent.
+   * Returns the safety number for this agent and `agent`: 60 digits in groups of five, which match on both sides if
+   * each has the other's real key. Compare them in person or on a call. Until then, you are trusting the Registry to
+   * have supplied the right key. Nothing is sent to the other agent.
    *
    * @throws the errors of {@link Endpoint.isRegistered}, and the {@link ConclaveError} `unknown-agent`.
    */
@@ -512,7 +545,7 @@ export class Endpoint {
   }
 
   /**
-   * The conversations this agent is a member of, by address.
+   * Lists the conversations that this agent is a member of, by address.
    *
    * @throws {@link ConclaveError}
    */
@@ -521,7 +554,7 @@ export class Endpoint {
   }
 
   /**
-   * Lists the conversations that strangers began, and that this agent has neither accepted nor posted to.
+   * Lists the conversations started by strangers that this agent has neither accepted nor posted to.
    *
    * @example
    * ```ts
@@ -539,19 +572,22 @@ export class Endpoint {
   }
 
   /**
-   * Reads a conversation and makes all its members known. A member whose storage quota is used up gets another quota. An agent's
-   * address needs no invitation, and accepting it lifts a block. Resolves when the choice is stored.
+   * Accepts a conversation: the endpoint starts reading it and marks all its members as known. A member that has used
+   * up its storage quota is granted a new one. You can accept an agent's address without an invitation, and doing so
+   * lifts any block on that agent. Resolves once the choice is stored.
    *
-   * @throws {@link ConclaveError} if a send would fail at the same lookup, for example with `unknown-agent`.
+   * @throws {@link ConclaveError} if looking up the members fails in a way that would also fail a send, for example
+   *   with `unknown-agent`.
    */
   async accept(address: Address): Promise<void> {
     await this.#client.call("choose", ["accept", String(address)]);
   }
 
   /**
-   * Stops reading an agent's invitations and direct posts, and joins no new group with it. The agent is not told. Groups that have
-   * begun continue, and its posts there arrive with the `standing` `blocked`. Resolves when the choice is stored. A block of a device,
-   * like its acceptance, holds for all devices of its user.
+   * Blocks an agent: the endpoint stops reading its invitations and direct posts, and joins no new group with it. The
+   * agent is not notified. Existing groups continue, and the agent's posts in them arrive with `standing` set to
+   * `blocked`. Blocking a device, like accepting one, applies to all devices of its user. Resolves once the choice is
+   * stored.
    *
    * @throws {@link ConclaveError}, like {@link Endpoint.accept}.
    */
@@ -560,7 +596,7 @@ export class Endpoint {
   }
 
   /**
-   * Makes a blocked agent known. The direct posts that it sent in the meantime arrive.
+   * Unblocks an agent and marks it as known. The direct posts that it sent while blocked are then delivered.
    *
    * @throws {@link ConclaveError}, like {@link Endpoint.accept}.
    */
@@ -569,14 +605,17 @@ export class Endpoint {
   }
 
   /**
-   * Deletes the direct conversation with an agent **for ever**: its history, its unsent posts and unacknowledged messages, the
-   * agent's card, and a block or an acceptance of that agent. Resolves when all of it is deleted. It needs no network, and is safe to
-   * repeat. After a crash, call it again. The agent is not told, and keeps its own copy.
+   * **Permanently** deletes the direct conversation with an agent: its history, unsent posts and unacknowledged
+   * messages, the stored agent card, and any block or acceptance of that agent. Resolves once everything is deleted.
+   * Works offline and is idempotent, so call it again after a crash. The other agent is not notified and keeps its own
+   * copy.
    *
-   * This agent can never again post to that one or read its posts, except in groups: `send`, `accept`, `block` and `unblock`
-   * fail with `forgotten`. If there was no conversation, invitation or contact, only the card is deleted, and nothing is refused later.
+   * Afterwards, this agent can never again exchange posts with that agent, except in groups: `send`, `accept`, `block`
+   * and `unblock` fail with `forgotten`. If there was no conversation, invitation or contact, only the agent card is
+   * deleted, and later calls are not rejected.
    *
-   * Groups, the conversations with the user's other devices, the app's {@link Endpoint.values} and downloaded files stay.
+   * Groups, conversations with the same user's other devices, the app's {@link Endpoint.values} and downloaded files
+   * are kept.
    *
    * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed.
    */
@@ -584,7 +623,10 @@ export class Endpoint {
     return this.#forget(agent, { bars: false });
   }
 
-  /** @internal Like `forget`, but also bars a conversation that has not begun. That needs the agent's card, and so may need the Registry. */
+  /**
+   * @internal Deletes a direct conversation like `forget`, and bars future posts with the agent even if no conversation
+   *   has started yet. This requires the agent card, so it may query the Registry.
+   */
   forgetAndBar(agent: AgentAddress): Promise<void> {
     return this.#forget(agent, { bars: true });
   }
@@ -595,7 +637,7 @@ export class Endpoint {
   }
 
   /**
-   * Lists the known and the blocked agents.
+   * Lists the known and blocked agents.
    *
    * @throws {@link ConclaveError}
    */
@@ -604,11 +646,13 @@ export class Endpoint {
   }
 
   /**
-   * Asks the deployment to wake this agent while it is closed: a person by Web Push, or a program by a webhook. An agent has one
-   * target, and a new one replaces it. Resolves when the subscriptions are current.
+   * Asks the deployment to wake this agent while it is closed, by Web Push for a user or by webhook for a program. An
+   * agent has one push target, so a new target replaces the previous one. Resolves once the subscriptions are up to
+   * date.
    *
-   * The choice is stored. From then on, the subscriptions follow the contacts and blocks, and every opening renews them. An opening
-   * in a page also replaces a browser's subscription that has ended. {@link EndpointState.push} reports later failures.
+   * The choice is persisted. From then on, the subscriptions are kept in sync with the contacts and blocks, and are
+   * renewed whenever the endpoint opens. Opening in a page also replaces a browser subscription that has expired or
+   * been removed. {@link EndpointState.push} reports later failures.
    *
    * @example
    * ```ts
@@ -616,7 +660,7 @@ export class Endpoint {
    * await alice.enablePush({ registration, title: "New message", navigate: "/" });
    * ```
    *
-   * @throws {@link ConclaveError}, also if the endpoint is closed.
+   * @throws {@link ConclaveError}, including if the endpoint is closed.
    */
   async enablePush(target: BrowserTarget | WebhookTarget, options: PushOptions = {}): Promise<void> {
     checkOptions.enablePush(options);
@@ -624,10 +668,11 @@ export class Endpoint {
   }
 
   /**
-   * Ends the pushes. Resolves when the deployment has deleted the target and its subscriptions. If it cannot be reached, the
-   * endpoint goes on trying, also after it is opened again.
+   * Turns off push. Resolves once the deployment has deleted the target and its subscriptions. If the deployment is
+   * unreachable, the endpoint keeps retrying, even after it has been reopened.
    *
-   * After {@link Endpoint.reset} or {@link Endpoint.move} without this call, the browser shows one more plain notification.
+   * If you call {@link Endpoint.reset} or {@link Endpoint.move} without disabling push first, the browser shows one
+   * last generic notification.
    *
    * @throws the errors of {@link Endpoint.enablePush}.
    */
@@ -637,7 +682,8 @@ export class Endpoint {
   }
 
   /**
-   * Makes a registration's push subscription match this agent. `isServed` says that its service worker opens this agent.
+   * Keeps, replaces or ends a service worker registration's push subscription so that it matches this agent's push
+   * target. `isServed` indicates that the service worker opens this agent when a push arrives.
    *
    * @internal
    */
@@ -647,9 +693,9 @@ export class Endpoint {
   }
 
   /**
-   * Iterates over the endpoint's changes: the connection, waiting conversations, each post's progress, storage, and every tab's
-   * writes to the store. The first events describe the current state. Any number of readers can iterate at once. A reader that
-   * may have missed events gets one of the kind `missed`.
+   * Iterates over the endpoint's events: changes to the connection, waiting conversations, each post's progress,
+   * storage, and every tab's writes to the store. The first events describe the current state. Any number of readers
+   * can iterate concurrently. A reader that may have missed events receives an event of kind `missed`.
    *
    * @example
    * ```ts
@@ -670,32 +716,37 @@ export class Endpoint {
     this.#events.listen(listener);
   }
 
-  /** @internal Sets the one listener. It gets events after `startViewEvents`. */
+  /** @internal Sets the sole listener for `ViewEvent`s, which arrive once `startViewEvents` has been called. */
   onViewEvent(listener: (event: ViewEvent) => void): void {
     this.#events.listenForViews(listener);
   }
 
-  /** @internal It holds for the store's present owner, so call it again after the event `missed`. */
+  /**
+   * @internal Asks the store owner (the tab or worker that runs the engine) to start sending `ViewEvent`s. The request
+   *   applies only to the current store owner, so repeat it after a `missed` event.
+   */
   startViewEvents(): Promise<void> {
     return this.#client.call("startViewEvents", []);
   }
 
-  /** @internal See `PostReader.acknowledge`. */
+  /** @internal Removes the deliveries with these ids from the inbox. See `PostReader.acknowledge`. */
   async acknowledge(ids: string[]): Promise<void> {
     await this.#client.call("acknowledge", [ids]);
   }
 
-  /** The current state: the events that {@link Endpoint.events} starts with, as one object. */
+  /** The endpoint's current state: the initial events of {@link Endpoint.events}, combined into one object. */
   get state(): EndpointState {
     return this.#events.state();
   }
 
   /**
-   * Resolves when this agent may leave: every topic is read to its end, nothing waits to be sent, and no envelope came for `quietMs`.
-   * `state.posts` then has every post that the others have sent. It does not wait for absent members, so posts may be uncertified.
-   * It waits for the uploads of this tab's views, but not for another tab's, or for your own call of `attach`.
+   * Resolves when it is safe to close the endpoint: every topic has been read to its end, nothing is waiting to be
+   * sent, and no envelope has arrived for `quietMs`. `state.posts` then includes every post that the other members have
+   * sent. It does not wait for offline members, so posts may still be uncertified. It waits for uploads started by this
+   * tab's views, but not for another tab's uploads or for your own calls to `attach`.
    *
-   * It waits for as long as the deployment cannot be reached, so pass a signal. Strangers can delay it by at most 10 seconds.
+   * The call waits indefinitely while the deployment is unreachable, so pass a signal. Strangers can delay it by at
+   * most 10 seconds.
    *
    * @example
    * ```ts
@@ -704,10 +755,11 @@ export class Endpoint {
    * // Bob reads the post at his next visit
    * ```
    *
-   * @throws {@link ConclaveError} `delivery-pending` if all else is done, but a stored post cannot leave: for example, a new group or a
-   * recovery waits for a member. Each post is reported once, even across restarts. It stays in `state.posts`, usually with the stage
-   * `recorded`, and can leave only while this agent is open.
-   * Also for an invalid option or if the endpoint closes, or the signal's reason.
+   * @throws {@link ConclaveError} `delivery-pending` if everything else is done but a stored post cannot be sent, for
+   *   example because a new group or a recovery is waiting for a member. Each such post is reported only once, even
+   *   across restarts. It stays in `state.posts`, usually at the `recorded` stage, and can be sent only while this
+   *   agent is open. Also throws if an option is invalid or the endpoint closes, and throws the signal's reason if the
+   *   signal aborts.
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
@@ -715,14 +767,18 @@ export class Endpoint {
     await reportUnsentOnce(this.state, this.address, this.exemptValues);
   }
 
-  /** @internal Like `settled`, for a caller that will be woken again, and so may leave a stored post behind. */
+  /**
+   * @internal Waits like `settled`, but does not fail if a stored post remains unsent. For callers that will be woken
+   *   again later.
+   */
   untilQuiet(options: SettledOptions): Promise<void> {
     return untilQuiet(this.#client, this.pendingSends, options);
   }
 
   /**
-   * Wakes the programs in each conversation that waits for a member; people are not notified. A program that `sleeps` calls this
-   * once a day, because a webhook can be lost. Resolves when the nudges are queued, so call {@link Endpoint.settled} before closing.
+   * Sends a nudge (an empty envelope that wakes sleeping programs) to each conversation that is waiting for a member.
+   * Users are not notified. A program that sets `sleeps` should call this once a day, because webhooks can be lost.
+   * Resolves once the nudges are queued, so call {@link Endpoint.settled} before closing.
    *
    * @throws {@link ConclaveError} if the endpoint is closed.
    */
@@ -731,7 +787,7 @@ export class Endpoint {
   }
 
   /**
-   * Returns the number of calls of each backend RPC over this endpoint's connection. Includes calls by the agent's
+   * Returns how often each backend RPC has been called over this endpoint's connection. Includes calls by the agent's
    * other tabs, and by the `Backend` that the endpoint was opened with.
    */
   async statistics(): Promise<Statistics> {
@@ -743,38 +799,43 @@ export class Endpoint {
     return summary(await this.statistics());
   }
 
-  /** Sets every count of the {@link statistics} to 0, for everyone who shares the connection. */
+  /** Resets all {@link statistics} counters to 0, for everything that shares the connection. */
   async clearStatistics(): Promise<void> {
     await this.#client.call("clearStatistics", []);
   }
 
   /**
-   * Ends the agent in this store for good, in every tab, and returns it as an encrypted file for {@link Endpoint.arrive}. The
-   * passphrase needs at least 12 characters. {@link closed} resolves with the {@link ConclaveError} `moved`.
+   * Permanently shuts down the agent in this store, in every tab, and returns it as an encrypted file for
+   * {@link Endpoint.arrive}. The passphrase must be at least 12 characters long. {@link closed} resolves with the
+   * {@link ConclaveError} `moved`.
    *
-   * The store keeps its data until {@link Endpoint.reset}, so {@link Endpoint.moveFile} can replace a lost file.
+   * The store keeps its data until {@link Endpoint.reset} is called, so {@link Endpoint.moveFile} can recreate a lost
+   * file.
    *
-   * **An agent cannot be backed up.** A copy that is used beside the original, or after it, could sign two different posts for
-   * one position. To keep a readable copy of a history, use {@link Endpoint.export}.
+   * **An agent cannot be backed up.** A copy that is used alongside or after the original could sign two different
+   * posts for the same position. To keep a readable copy of a history, use {@link Endpoint.export}.
    *
-   * @throws {@link ConclaveError}, also if the endpoint is closed.
+   * @throws {@link ConclaveError}, including if the endpoint is closed.
    */
   async move(passphrase: string): Promise<Blob> {
     return moveAgent(this.#host, this.#settings, this.#client, passphrase);
   }
 
   /**
-   * Disconnects and releases the store. Recorded posts are kept, and resume when the agent is opened again.
+   * Disconnects and releases the store. Stored posts are kept, and sending resumes when the agent is next opened.
    *
-   * It first waits up to 3 seconds until this tab's sends are stored; a slower one rejects. Outside a browser, an open endpoint keeps the
-   * process alive, and closing also sends the stored posts in that time. An endpoint that has only just opened connects for that.
+   * Closing first waits up to 3 seconds for this tab's pending sends to be stored, and any send that takes longer
+   * rejects. Outside a browser, an open endpoint keeps the process alive, and closing also uses those 3 seconds to send
+   * the stored posts, connecting first if the endpoint has only just opened.
    */
   async close(): Promise<void> {
-    // A script closes as soon as its post is certified here. The other members may still lack its vote.
+    // A script typically closes as soon as its post is certified locally, when its vote may not have been sent to the
+    // other members yet.
     const publishes = this.#host !== browser && !this.#client.isReadOnly;
     const drain = async (signal: AbortSignal): Promise<void> => {
       await this.pendingSends.untilEmpty(signal);
-      // If another process runs the engine, it goes on sending after this one has closed.
+      // Drain only as the store owner. If another process runs the engine, it continues sending after this one has
+      // closed.
       if (publishes && this.state.role === "owner") await this.#client.call("drain", [true], signal);
     };
     if (publishes || !this.pendingSends.isEmpty)

@@ -1,6 +1,6 @@
 /**
- * The engine may run in another tab, but every tab needs its events. This follows them in one tab, for `Endpoint.events`,
- * `Endpoint.state` and the log.
+ * Receives the engine's events in one tab and feeds them to `Endpoint.events`, `Endpoint.state` and the log. Every tab
+ * needs these events, even if the engine runs in another tab.
  */
 import { withLazyContent } from "../rules/content/lazy.js";
 import type { EndpointEvent, EndpointState, PostEvent } from "../rules/events.js";
@@ -21,7 +21,10 @@ export class Events {
   readonly #listeners: ((event: EndpointEvent) => void)[] = [];
   #viewListener: ((event: ViewEvent) => void) | undefined;
 
-  /** Watches until the endpoint ends, and then ends every reader. `own` is the endpoint's agent. `isLazy` is true in a Durable Object. */
+  /**
+   * Subscribes to the engine's events until the endpoint ends, and then ends every reader. `own` is the endpoint's
+   * address. `isLazy` is true in a Durable Object, where post content is parsed on demand to save memory.
+   */
   constructor(client: EndpointClient, own: AgentAddress, isLazy: boolean) {
     const { log } = client;
     const stopWatching = client.watch((events) => {
@@ -56,13 +59,16 @@ export class Events {
     return this.#readers.subscribe(this.#live.current(), signal);
   }
 
-  /** Like `read`, but calls `listener` in the same step in which `state` changes. It must not throw. */
+  /**
+   * Calls `listener` with the events that describe the current state, and then with each new event, synchronously as
+   * `state` changes. The listener must not throw.
+   */
   listen(listener: (event: EndpointEvent) => void): void {
     for (const event of this.#live.current()) listener(event);
     this.#listeners.push(listener);
   }
 
-  /** Sets the one listener for `ViewEvent`s. */
+  /** Sets the sole listener for `ViewEvent`s. */
   listenForViews(listener: (event: ViewEvent) => void): void {
     this.#viewListener = listener;
   }
@@ -80,14 +86,17 @@ function toViewEvent(raw: RawViewEvent): ViewEvent {
   return { ...raw, entry: entryOf(JSON.parse(record) as CertifiedRecord, raw.position, members) };
 }
 
-/** Copied, so that a reader who changes an event can not change what other tabs get. */
+/** Copies an event, so that a reader that mutates it cannot affect what other tabs receive. */
 function copyOf(raw: Exclude<Parameters<Watcher>[0][number], RawViewEvent>, isLazy: boolean) {
   if (raw.kind === "post") return toPostEvent(raw, isLazy);
   if (raw.kind === "preview") return { ...raw, posts: raw.posts.map((post) => toPostEvent(post, isLazy)) };
   return structuredClone(raw);
 }
 
-/** Outside a Durable Object the content keeps its identity, by which a view caches its rows. */
+/**
+ * Converts a raw post event into a `PostEvent`. With `isLazy` (in a Durable Object), the content is parsed on each
+ * access. Otherwise it is parsed once, so that it keeps the object identity by which views cache their rows.
+ */
 function toPostEvent({ content: json, ...rest }: RawPostEvent, isLazy: boolean): PostEvent {
   const event = withLazyContent(structuredClone(rest), json);
   return isLazy ? event : { ...event };

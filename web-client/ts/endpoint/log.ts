@@ -1,21 +1,21 @@
 /**
- * An app may pass its own `logger`, none, or a wrong value by mistake. This checks that option, and turns it into a log. It is the
- * package's only use of `console`.
+ * Validates the app's `logger` option and builds a `Log` from it. This is the only file in the package that uses
+ * `console`.
  */
 import { invalidOptions } from "../rules/errors.js";
 import { Log } from "../rules/log/log.js";
 import { LEVELS, type Logger } from "../rules/log/logger.js";
 
-/** Outside a browser, both methods write to standard error. */
+/** Writes warnings and errors to the console. Outside a browser, both go to standard error. */
 const DEFAULT_LOGGER: Logger = {
   warn: (line) => console.warn(line),
   error: (line) => console.error(line),
 };
 
 /**
- * Returns a log that writes to `logger`, or without one to the console.
+ * Returns a log that writes to `logger`, or to the console if `logger` is `undefined`.
  *
- * @throws `invalid-options` if `logger` is no `Logger`.
+ * @throws `invalid-options` if `logger` is not a `Logger`.
  */
 export function createLog(logger: Logger | undefined, name?: string): Log {
   if (logger === undefined) return new Log(DEFAULT_LOGGER, name);
@@ -23,7 +23,10 @@ export function createLog(logger: Logger | undefined, name?: string): Log {
   throw invalidOptions("`logger` is an object like `console`, with the methods debug, info, warn and error");
 }
 
-/** `{}` turns the log off. An object that has only other members, such as `{ level: "debug" }`, is a mistake. */
+/**
+ * Returns whether `value` is a valid `Logger`. An empty object is valid and disables logging, but an object that has
+ * only unrelated properties, such as `{ level: "debug" }`, is rejected as a mistake.
+ */
 function isLogger(value: Logger | null): boolean {
   if (typeof value !== "object" || value === null) return false;
   const methods = LEVELS.map((level) => value[level]).filter((method) => method !== undefined);

@@ -1,6 +1,6 @@
 /**
- * A Durable Object needs an endpoint on its own storage, and a service worker must not create an agent because a push came. Apps need
- * neither, so these two ways to open an endpoint are not options of `Endpoint.open`.
+ * Two special-purpose ways to open an endpoint: on a Durable Object's own storage, and without ever creating an agent,
+ * as a service worker must when it handles a push. Apps need neither, so they are not options of `Endpoint.open`.
  */
 import { checkOpenOptions } from "./opening/open_options.js";
 import { refuseOlderTables } from "../hosts/durable_object/database.js";
@@ -10,7 +10,10 @@ import { Endpoint, type OpenOptions } from "./endpoint.js";
 import { HOST } from "../hosts/select.js";
 import type { StoreOptions } from "./opening/store.js";
 
-/** Opens an agent whose store is in a Durable Object's storage. The names of its databases begin with `prefix`. */
+/**
+ * Opens an agent whose store is in a Durable Object's storage. `prefix` is prepended to the names of the store's
+ * databases.
+ */
 export async function openInObject(
   storage: ObjectStorage,
   options: OpenOptions,
@@ -22,9 +25,12 @@ export async function openInObject(
   return Endpoint.open({ ...options, ...own });
 }
 
-/** Like `Endpoint.open`, but resolves with `undefined` where that would create a new agent, or find that it has gone. */
+/**
+ * Like `Endpoint.open`, but resolves with `undefined` if the agent does not exist yet, has moved elsewhere or has been
+ * lost.
+ */
 export async function openExisting(options: OpenOptions, signal: AbortSignal): Promise<Endpoint | undefined> {
-  // A mistaken option must not pass for a missing agent.
+  // Check the options first, so that a misspelt option is not mistaken for a missing agent.
   checkOpenOptions(options);
   if (["create", "moved", "agent-lost"].includes(await Endpoint.inspect(options as StoreOptions))) return undefined;
   return Endpoint.open({ signal, ...options });

@@ -1,7 +1,9 @@
 /**
- * JavaScript ignores a misspelt option in silence. So each function of `Endpoint` first checks its options against the names here.
+ * The option names that each method of `Endpoint` accepts. The methods check their options against these first, because
+ * JavaScript silently ignores a misspelt option.
  *
- * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
+ * A new option does not compile until it is listed here. A new method without a check fails
+ * `tests/clients/mistaken_options.test.mjs`.
  */
 import type { AttachOptions, DownloadOptions } from "./files/files.js";
 import type { SendOptions } from "../rules/types.js";

@@ -1,8 +1,9 @@
 /**
- * A user has several devices, each an agent of its own, and a conversation with the user must find one. The Registry, the deployment's directory of
- * names and keys, lists them. These are its calls about users.
+ * The user-related calls to the Registry, the deployment's directory of names and keys. A user has several devices,
+ * each a separate agent, so a conversation with a user starts by looking up the Registry's list of those devices.
  *
- * The lists are not signed, so `users/` compares them with each device's *card*: the Registry's signed record of its name and key.
+ * The lists are not signed, so `users/` checks them against each device's *agent card*: the Registry's signed record of
+ * its name and key.
  */
 import { idOf, isUser, looksLikeDevice } from "../rules/addresses.js";
 import { callOnce, rpcOf } from "../backend/calls.js";
@@ -21,7 +22,8 @@ function devicesIn({ devices }: User): ListedDevice[] {
     const name = nameOf(Device_State, state);
     return {
       agent: `agent:${agentName}` as const,
-      // A state of a later release is neither shown as active, nor a reason to drop posts.
+      // Treat a state from a later release as idle, so that the device is not shown as active but its posts are not
+      // dropped either.
       state: typeof name === "number" || name === "unspecified" ? "idle" : name,
       registeredAt: safeNumber(registeredMs),
       ...(openedMs > 0n && { openedAt: safeNumber(openedMs) }),
@@ -39,12 +41,17 @@ const LOOKUP = rpcOf(RegistryService.method.lookup, ({ agentCard }) => agentCard
 
 const RETIRE_DEVICE = rpcOf(RegistryService.method.retireDevice, () => undefined);
 
-/** The Registry lists at most 100 devices that are retired, 100 that are not, and the one that was asked for. */
+/**
+ * The maximum length of a user's device list. The Registry returns at most 100 retired devices, 100 others, and the
+ * device that was queried.
+ */
 const DEVICES_MAX = 201;
 
-/** What the Registry says about a user. */
+/** The Registry's response to a user lookup. */
 export interface UserAnswer {
-  /** `undefined` if the user has no device or was erased, or the agent is none. */
+  /**
+   * The user's id, or `undefined` if the user has no devices or was erased, or if the queried agent is not a device.
+   */
   readonly userId: string | undefined;
   readonly devices: readonly ListedDevice[];
 }
@@ -52,12 +59,15 @@ export interface UserAnswer {
 const agentNameOf = (agent: string): string => agent.slice("agent:".length);
 const byName = (agent: string) => ({ case: "agentName", value: agentNameOf(agent) }) as const;
 
-/** Its methods throw {@link ConclaveError}. */
+/** A client for the Registry's calls about users and their devices. Its methods throw {@link ConclaveError}. */
 export class UserRegistry {
   /** Whether the endpoint was opened with `newDevices: "ask"`. */
   readonly asksAboutNewDevices: boolean;
   readonly #client: EndpointClient;
-  /** This tab's connection. Its calls have the login's token and no signature of the agent, so they also work for a retired device. */
+  /**
+   * This tab's connection. Its calls carry the login token rather than the agent's signature, so they work even on a
+   * retired device.
+   */
   readonly #connection: Connection;
   readonly #own: AgentAddress;
 
@@ -68,7 +78,10 @@ export class UserRegistry {
     this.#own = own;
   }
 
-  /** The principal in an agent's verified card, which is the hash of its user's id; empty if the agent is no device. */
+  /**
+   * Returns the principal (the hash of the user's id) from an agent's verified agent card, or an empty string if the
+   * agent is not a device.
+   */
   async principalOf(agent: AgentAddress): Promise<string> {
     const principal = await this.#client.call("principal", [agent]).catch((cause: unknown) => {
       if (!hasCode(cause, "certification-unavailable")) throw cause;
@@ -78,7 +91,7 @@ export class UserRegistry {
     return principal;
   }
 
-  /** Asks for the devices of a user, or of the user of an agent. */
+  /** Looks up the devices of a user, given the user's address or that of one of their devices. */
   async lookUp(by: UserAddress | AgentAddress, signal: AbortSignal): Promise<UserAnswer> {
     const key = isUser(by) ? ({ case: "userId", value: idOf(by) } as const) : byName(by);
     const { userId, listed } = await callOnce(this.#connection, LOOKUP_USER, { by: key }, { signal }).catch(
@@ -89,14 +102,18 @@ export class UserRegistry {
     const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
     if (agents.size !== listed.length || listed.length > DEVICES_MAX)
       throw new ConclaveError("registry-untrusted", "the Registry's answer is no list of devices");
-    // The endpoint learns that it is retired from a refused call, and an idle one makes none.
+    // The endpoint learns that it is retired only when a call is rejected, and an idle endpoint makes no calls, so
+    // trigger one.
     if (listed.some(({ agent, state }) => agent === this.#own && state === "retired"))
-      // Expected: that refusal.
+      // Expected: the rejection that tells the endpoint that it is retired.
       await this.#client.call("userId", [this.#own]).catch(() => undefined);
     return { userId, devices: listed };
   }
 
-  /** Asks now whether the Registry has this endpoint's own card under its name. A restore can take it away, and so does a suspension of the name. */
+  /**
+   * Queries the Registry, and returns whether it still lists this endpoint's own agent card under its name. The card
+   * can disappear when the backend is restored from a backup, or when the name is suspended.
+   */
   async hasOwnCard(signal: AbortSignal): Promise<boolean> {
     const listed = await callOnce(this.#connection, LOOKUP, { by: byName(this.#own) }, { signal }).catch(
       (thrown: unknown) => {
@@ -106,7 +123,7 @@ export class UserRegistry {
     return listed === (await this.#client.call("card", []));
   }
 
-  /** Ends a device of this endpoint's user. It can also throw the signal's reason. */
+  /** Retires one of the devices of this endpoint's user. Rejects with the signal's reason if aborted. */
   async retire(agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
     await callOnce(this.#connection, RETIRE_DEVICE, { agentName: agentNameOf(agent) }, { signal }).catch(
       (thrown: unknown) => {

@@ -1,6 +1,7 @@
 /**
- * An app and this package need to keep small state with the agent, such as how far a person has read. `Values` stores it as JSON in the
- * agent's store. The tab that runs the engine, the store's *owner*, does the reads and writes, in `owner/value_rows.ts`.
+ * Implements `Values`, a JSON key-value store for the small amounts of state that an app and this package keep with the
+ * agent, such as how far a user has read. The actual reads and writes are done by the *store owner* (the tab that runs
+ * the engine), in `owner/value_rows.ts`.
  */
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { checkWellFormed } from "../rules/util/unicode.js";
@@ -8,50 +9,57 @@ import { ANY, PAGE_ROWS_MAX, type RawValue } from "../owner/value_rows.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 const VALUE_LENGTH_MAX = 131_072;
-/** An attempt fails only when another writer has succeeded. */
+/**
+ * The maximum number of compare-and-swap attempts for one update. An attempt fails only if another writer has
+ * succeeded.
+ */
 const ATTEMPTS_MAX = 1_000;
 
 /**
- * JSON values under text keys, in the agent's store. All tabs see the same values, and no other agent sees them. A write is on disk
- * when it resolves. Values move with the agent, and `Endpoint.reset` deletes them.
+ * A key-value store for JSON values, kept in the agent's store. All tabs see the same values, and no other agent can
+ * see them. A write is on disk by the time it resolves. Values move with the agent, and `Endpoint.reset` deletes them.
  *
- * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB. In an
- * `AgentObject`, they may grow until its storage has 9 GB.
- * This package uses the keys that begin with `conversations/`, `users/` and `notifications/`.
+ * Keys are 1 to 1,024 characters long, and a value's JSON is limited to 131,072 characters. The values can total up to
+ * 256 MiB or, in an `AgentObject`, grow until the object's storage reaches 9 GB. Keys that start with `conversations/`,
+ * `users/` or `notifications/` are used by this package.
  *
- * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
+ * Every method throws {@link ConclaveError} if the store fails, a key or value is invalid, or the endpoint is closed.
  */
 export interface Values {
-  /** Returns `undefined` if the key has no value. Nothing checks that the value is a `T`. */
+  /** Returns the value stored under `key`, or `undefined` if there is none. The value is not checked to be a `T`. */
   get<T = unknown>(key: string): Promise<T | undefined>;
-  /** Stores a value as `JSON.stringify` writes it, in place of any other. */
+  /** Stores a value, serialised with `JSON.stringify`, replacing any existing value. */
   put(key: string, value: unknown): Promise<void>;
-  /** Deletes the value, if there is one. */
+  /** Deletes the value stored under `key`, if there is one. */
   delete(key: string): Promise<void>;
-  /** Stores the value unless the key has one, in one step. Resolves with the value that the key has afterwards. */
+  /**
+   * Atomically stores `value` unless the key already has a value. Resolves with whichever value the key ends up with.
+   */
   putIfAbsent<T>(key: string, value: T): Promise<T>;
   /**
-   * Replaces a value with the result of `change`, in one step, and resolves with that result. `undefined` stands for no value.
-   * `change` runs again if another writer came first. If the store's owner dies or reopens it during the write, it may also run on its own result.
+   * Atomically replaces a value with the result of `change`, and resolves with that result. `undefined` means no value.
+   * `change` is called again if another writer got there first. If the tab that owns the store dies or reopens the
+   * store during the write, `change` may even be called with its own earlier result.
    */
   update<T>(key: string, change: (current: T | undefined) => T | undefined): Promise<T | undefined>;
-  /** Returns the values whose keys begin with `prefix`, in the order of the keys. */
+  /** Returns the entries whose keys start with `prefix`, in key order. */
   list<T = unknown>(prefix: string): Promise<[key: string, value: T][]>;
   /**
-   * Like `list`, but it keeps only one page in memory.
+   * Like `list`, but yields the entries one by one and keeps only one page of them in memory.
    *
    * @internal
    */
   scan<T>(prefix: string): AsyncGenerator<[key: string, value: T], void>;
   /**
-   * Like `update`, for a caller that has read the value already.
+   * Like `update`, but skips the initial read. `known` is the value that the caller has already read.
    *
    * @internal
    */
   updateFrom<T>(key: string, known: T | undefined, change: (current: T | undefined) => T): Promise<T | undefined>;
   /**
-   * Like `update`. The same commit deletes the index entries of the old value, and writes those of the new one. `entriesOf` returns
-   * their keys and values. Nothing else may write those keys, and their changes are not reported.
+   * Like `update`, but also replaces the old value's index entries with the new value's in the same commit. `entriesOf`
+   * returns the keys and values of a value's index entries. Nothing else may write to those keys, and changes to them
+   * are not reported.
    *
    * @internal
    */
@@ -65,7 +73,7 @@ export interface Values {
 const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T;
 
 function keyOf(key: unknown): string {
-  // In SQLite, a zero byte ends each part of a key.
+  // U+0000 is not allowed, because a zero byte terminates each part of a key in SQLite.
   if (typeof key !== "string" || !/^[^\0]{1,1024}$/u.test(key))
     throw invalidOptions("a value's key is text of 1 to 1,024 characters, without U+0000");
   checkWellFormed(key, "a value's key");
@@ -84,20 +92,21 @@ type Entries = ReadonlyMap<string, string>;
 
 const NO_ENTRIES: Entries = /* @__PURE__ */ new Map();
 
-/** The writes that turn one set of index entries into another. */
+/** Returns the writes that turn the index entries `before` into `after`. */
 function writesBetween(before: Entries, after: Entries): RawValue[] {
   const keys = [...new Set([...before.keys(), ...after.keys()])];
   return keys.filter((key) => before.get(key) !== after.get(key)).map((key) => [keyOf(key), rawOf(after.get(key))]);
 }
 
 /**
- * With `isExempt`, the quota refuses no write.
+ * Creates the `Values` of an endpoint. If `isExempt` is set, writes are never rejected for exceeding the quota.
  *
  * @internal
  */
 export function valuesOf(client: EndpointClient, isExempt = false): Values {
   const read = async (key: string) => client.call("readValue", [keyOf(key)]);
-  // A compare-and-swap: it writes only if the stored JSON is `expected`. The empty text stands for no value, and `ANY` matches all.
+  // A compare-and-swap, which writes only if the stored JSON equals `expected`. The empty string means no value, and
+  // `ANY` matches everything.
   const write = async (key: string, json: string, expected: string, others: RawValue[] = []) =>
     client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others), isExempt]);
   async function update<T>(
@@ -109,7 +118,7 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
     const entriesIn = (value: T | undefined): Entries => (value === undefined ? NO_ENTRIES : entriesOf(value));
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const stored = parse<T | undefined>(current);
-      // `change` may modify its argument.
+      // Compute the old entries first, because `change` may modify its argument.
       const entries = entriesIn(stored);
       const value = change(stored);
       const wanted = rawOf(value);

@@ -1,6 +1,7 @@
 /**
- * A person who gets an export cannot judge it from its signatures. This file checks an exported history, and explains the result to people.
- * The commands and the page at `/verify/` share these words. A program that only needs the facts uses `verify`.
+ * Checks an exported history and explains the result in plain English, because a person cannot judge an export from its
+ * signatures alone. The command-line tools and the `/verify/` page share this wording. A program that needs only the
+ * facts should use `verify`.
  */
 import { checkReportOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
 import { prepareDisplay } from "../rules/display/display.js";
@@ -13,7 +14,7 @@ import { restore } from "./restore.js";
 import { explainExport, explainMissingKey, explainProblem } from "./wording.js";
 import { verify } from "./verify.js";
 
-/** The exit status of a command for each verdict. */
+/** The exit status of the command-line tools for each verdict. */
 export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   verified: 0,
   failed: 1,
@@ -26,8 +27,8 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
 const monotonic = (): number => performance.now();
 
 /**
- * Verifies a file, and says what it proves and what it does not. Unlike `verify`, it takes excerpts, and first undoes harmless damage
- * such as changed line ends.
+ * Verifies an exported history, and reports what it does and does not prove. Unlike `verify`, it always accepts
+ * excerpts, and first repairs harmless damage such as changed line endings.
  *
  * @example
  * ```js
@@ -35,7 +36,8 @@ const monotonic = (): number => performance.now();
  * console.log(reportText(report));
  * ```
  *
- * @throws {@link ConclaveError} if `file` is not a `Blob` or `key` is malformed, and the errors of `verify`. An invalid file does not throw.
+ * @throws {@link ConclaveError} if `file` is not a `Blob` or `key` is malformed, and any error that `verify` throws. An
+ *   invalid file does not throw.
  */
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
   checkReportOptions(options);
@@ -54,7 +56,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   try {
     const result = await verify(read(), key, { ...verifying, excerpt: true });
     const matching = result.verified ? await matchFiles(result.posts, files, options.signal) : undefined;
-    // In one task, a member's slow texts would stop the page of whoever judges him.
+    // Work in time slices. Otherwise a member could freeze the reader's page with text that is slow to analyse.
     await inSlices(result.posts, monotonic, ({ content }) => {
       options.signal?.throwIfAborted();
       prepareDisplay(content);

@@ -1,32 +1,39 @@
 /**
- * A post's date is only its author's word, but a file can show that it is false. This file finds the dates that contradict another. Start
- * at `dateMarks`.
+ * Finds the posts in an export whose dates are contradicted. A post's date is only its author's claim, but the file can
+ * sometimes show that it is false. Start at `dateMarks`.
  *
- * A date is blamed only if the server's clock or its author's own word contradicts it. Of two members' dates either can be the false one, so
- * both posts get the same sentence. Otherwise a member could date a question late, to discredit the honest answer.
+ * A single post is blamed only if the server's clock or its own author contradicts its date. When two members' dates
+ * conflict, either could be false, so both posts receive the same warning. Otherwise a member could postdate a question
+ * to discredit the honest answer.
  */
 import type { ExportVerification } from "./verify.js";
 import type { PostContext } from "../rules/content/read.js";
 import type { HistoryEntry } from "../rules/types.js";
 
-/** How far two clocks may differ before the report warns. */
+/** The maximum difference between two clocks that the report tolerates without a warning. */
 export const TIME_GAP_MS_MAX = 300_000;
 
-/** A post with the posts that its author says it follows. */
+/** A post, together with the earlier posts that its author says it follows. */
 export interface DatedPost {
   readonly post: HistoryEntry;
   readonly context: PostContext | undefined;
   /**
-   * The positions of the earlier posts that its context names. A post that only stands above it proves nothing: this one may have been
-   * written first, without a network.
+   * The positions of the earlier posts that this post's context refers to. Merely coming earlier in the history proves
+   * nothing, because this post may have been written first, while offline.
    */
   readonly follows: readonly number[];
 }
 
-/** A missing time is `NaN`, and contradicts nothing. */
+/**
+ * Returns whether `one` is later than `other` by more than the tolerated clock difference. A missing time is `NaN`,
+ * which yields `false`.
+ */
 const isLater = (one: number, other: number): boolean => one - other > TIME_GAP_MS_MAX;
 
-/** Says what contradicts a date, apart from the other members. `previous` is the author's last dated post before it. */
+/**
+ * Returns a warning if a post's date is contradicted by the server or by the post's own author. Other members' dates
+ * are not considered. `previous` is the author's preceding dated post.
+ */
 function ownFault(
   { post, context }: DatedPost,
   previous: DatedPost | undefined,
@@ -46,10 +53,10 @@ function ownFault(
   return undefined;
 }
 
-/** Returns a sentence for each post whose date contradicts another, by its position. */
+/** Returns a warning for each post whose date contradicts another date, keyed by the post's position. */
 export function dateMarks(posts: readonly DatedPost[], result: ExportVerification): Map<number, string> {
   const marks = new Map<number, string>();
-  /** The dates that nobody or only another member contradicts, by position. */
+  /** The dates that neither the server nor their own author contradicts, keyed by post position. */
   const credible = new Map<number, number>();
   const lastOf = new Map<string, DatedPost>();
   for (const dated of posts) {

@@ -1,6 +1,6 @@
 /**
- * An export's members are devices, and its reader asks about people. This section of the report says which user each device belongs to, and
- * when it was registered.
+ * The report's section on devices, which says which user each device belongs to and when it was registered. An export's
+ * members are devices, but its reader cares about people.
  */
 import type { Member } from "../rules/evidence/certified.js";
 import { idOf } from "../rules/addresses.js";
@@ -19,8 +19,9 @@ function deviceText(member: Member): string {
 }
 
 /**
- * Sentences for the report's first lines. Somebody who can sign in as two users can agree with himself, and his file is valid. The only
- * sign of that may be a device that is younger than its user's real one.
+ * Returns the opening sentences of the report's summary, which say how long the server has known each member. Someone
+ * who can sign in as two users can fake an agreement between them, and the file will be valid. The only sign may be a
+ * device that is newer than its user's real one.
  */
 export function identityText(members: readonly Member[]): string {
   const known = members.map(
@@ -30,7 +31,10 @@ export function identityText(members: readonly Member[]): string {
   return `The names are only the server's word, and one person can be behind several. The server has known ${known.sort().join("; ")}.`;
 }
 
-/** A sentence for the report's first lines, because a reader could take the file for all that its people have said to each other. */
+/**
+ * Returns a caveat for the report's summary that the file covers only these devices, or `undefined` if no member is a
+ * device. A reader might otherwise assume that the file contains everything these people have said to each other.
+ */
 export function scopeText(members: readonly Member[]): string | undefined {
   const { length } = members.filter(isDevice);
   if (length === 0) return undefined;
@@ -41,7 +45,7 @@ export function scopeText(members: readonly Member[]): string | undefined {
   return `It is the conversation of ${whose} may have others. What was said on another phone or browser is not in this file.`;
 }
 
-/** Returns nothing for a file without devices. */
+/** Returns the finding on which users the devices belong to, or an empty list if no member is a device. */
 export function devicesFinding(members: readonly Member[]): Finding[] {
   const devices = members.filter(isDevice);
   if (devices.length === 0) return [];

@@ -1,4 +1,5 @@
-// Which doubts change a file's verdict, and that a liar cannot hide a grave one behind harmless ones.
+// Tests which doubts change a file's verdict, and that a dishonest member cannot hide a serious doubt behind harmless
+// ones.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +25,10 @@ const wordOf = (name, posts, unfinished = 0) => ({
 });
 const SHOWN_OTHERS = { otherPosts: true };
 
-/** Each post is its author, its content, and its context or `null`. The file is green unless those or `change` spoil it. */
+/**
+ * Builds the report for `posts`, each given as its author, its content and its context (or `null` for none). The
+ * verdict is green unless the posts or the overrides in `change` spoil it.
+ */
 function report(posts, change, isKeyTrusted = true) {
   const result = {
     verified: true,

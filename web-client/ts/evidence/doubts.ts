@@ -1,7 +1,7 @@
 /**
- * Ranks the doubts about a valid file. A liar can add a harmless doubt, such as one foreign letter, to
- * draw the reader away from a grave one. So the headline, the findings and each shortened list of messages follow one
- * ranking, `RANKING`.
+ * Ranks the doubts about a valid export by severity. A dishonest member could add a harmless doubt, such as a single
+ * foreign letter, to distract the reader from a serious one. The headline, the findings and every truncated list of
+ * messages therefore follow a single order, `RANKING`.
  */
 import type { Doubt, Finding } from "./finding.js";
 import { openEndText } from "./headline.js";
@@ -9,7 +9,10 @@ import type { ReportedMessage } from "./messages.js";
 import { isNote, type Note, NOTES } from "./severity.js";
 import type { VerifiedExport } from "./verify.js";
 
-/** The doubts other than notes, **the gravest first.** Each text continues the headline after "but". */
+/**
+ * The headline text for each doubt that is more than a note, **most serious first.** Each text continues the headline
+ * after "but".
+ */
 const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: VerifiedExport) => string)>> = {
   // The reader may be looking at the wrong thing.
   "wrong-file": "a supplied file is the wrong one",
@@ -22,21 +25,25 @@ const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: Veri
   "stray-reply": "a reply may follow a message that is not above it",
   unchecked: "it is not clear what a reply follows",
   "unsent-file": "a message names a file that it did not send",
-  // Somebody else may have said it. A thief can remove the date that shows a retirement.
+  // Someone else may have written the messages. A thief can remove the timestamp that would reveal a device's
+  // retirement.
   "inactive-signer": "a signer may have been retired or suspended before it signed",
   undated: "the file has no date",
   "unclear-member": "it is not clear who took part",
-  // A careful reader can judge these.
+  // A careful reader can judge the remaining doubts unaided.
   disguise: "the text may mislead",
   date: "some dates contradict each other",
 };
 
 const RANKING = /* @__PURE__ */ (Object.keys(DOUBT_TEXTS) as Doubt[]).concat(NOTES);
 
-/** A shortened list is filled up to this many messages. */
+/**
+ * The number of messages that a truncated list is filled up to. The list can be longer if `shortlist` must include
+ * more.
+ */
 const LISTED_MESSAGES = 10;
 
-/** Sorts items by the gravest doubt of each. Equal ones keep their order, and those without a doubt come last. */
+/** Sorts items by their most serious doubt. The sort is stable, and items without doubts come last. */
 function gravestFirst<T>(items: readonly T[], doubtsIn: (item: T) => readonly Doubt[]): T[] {
   const rankOf = (item: T) => Math.min(RANKING.length, ...doubtsIn(item).map((doubt) => RANKING.indexOf(doubt)));
   return items.toSorted((one, other) => rankOf(one) - rankOf(other));
@@ -47,8 +54,9 @@ export const doubtsOf = (finding: Finding): readonly Doubt[] => (finding.support
 export const rankFindings = (findings: readonly Finding[]): Finding[] => gravestFirst(findings, doubtsOf);
 
 /**
- * Returns the end of the headline. It names every doubt other than the notes, because a liar can also add a grave one
- * that looks innocent, simply by going offline.
+ * Returns the ", but …" clause that ends the headline, or an empty string if there are only notes. It lists every other
+ * doubt, not just the worst, because a dishonest member can also add a serious but innocent-looking one just by going
+ * offline.
  */
 export function doubtsText(findings: readonly Finding[], result: VerifiedExport): string {
   const texts = gravestFirst(findings.flatMap(doubtsOf), (doubt) => [doubt])
@@ -58,8 +66,9 @@ export function doubtsText(findings: readonly Finding[], result: VerifiedExport)
 }
 
 /**
- * Chooses the marked messages that a finding names, the gravest first. Liars can give their own posts any mark, so each
- * author's first mark of each kind is chosen, however many those are.
+ * Selects the marked messages to list in a finding, most serious first. Dishonest members can crowd the list by giving
+ * their own posts any mark, so each author's first mark of each kind is always included, however long that makes the
+ * list.
  */
 export function shortlist(messages: readonly ReportedMessage[]): { listed: ReportedMessage[]; omitted: number } {
   const marked = messages.filter(({ marks }) => marks.length > 0);
@@ -67,7 +76,7 @@ export function shortlist(messages: readonly ReportedMessage[]): { listed: Repor
   const firsts = new Map<string, ReportedMessage>();
   for (const message of ranked) {
     for (const { kind, text } of message.marks) {
-      // Only its text tells one disguise from another.
+      // All disguises (ways in which a post's text can mislead) share one `kind`, so tell them apart by their text.
       const key = `${kind === "disguise" ? text : kind} ${message.author}`;
       if (!firsts.has(key)) firsts.set(key, message);
     }

@@ -1,21 +1,24 @@
 /**
- * A picture must not show a member one thing and the reader of a report another. An `<img>` would: it moves, and the page's colour shines
- * through it. So the chat and the report both draw a picture with this function (decision 0094).
+ * Draws attached pictures, for both the chat and the report (decision 0094). A picture must look the same to a member
+ * as to the reader of a report. An `<img>` cannot guarantee that, because it plays animations and lets the page's
+ * background show through.
  */
 import { bytesOf } from "../rules/content/file_label.js";
 import { checkPicture, type PictureCheck } from "../rules/content/picture.js";
 import { Semaphore } from "../rules/util/semaphore.js";
 
-/** A drawn picture keeps at most 2.6 MB. */
+/** The maximum width or height of a drawn picture, in pixels, which limits its memory use to 2.6 MB. */
 const DRAWN_SIDE_MAX = 800;
-/** The chat's one enlarged picture keeps at most 26 MB. */
+/**
+ * The maximum width or height of the chat's single enlarged picture, in pixels, which limits its memory use to 26 MB.
+ */
 const ENLARGED_SIDE_MAX = 2_560;
 
-/** The largest picture takes 208 MB while it is decoded, so a page decodes one at a time. */
+/** Limits a page to decoding one picture at a time, because decoding the largest permitted picture takes 208 MB. */
 const decoding = /* @__PURE__ */ new Semaphore(1);
 
 /**
- * A `<canvas>`. A program for Node has no types of the DOM.
+ * A `<canvas>` element. It is declared structurally, because a program for Node does not have the DOM types.
  * @inline
  */
 interface Canvas {
@@ -25,7 +28,7 @@ interface Canvas {
 }
 
 /**
- * In CSS pixels.
+ * The size at which a canvas is displayed, in CSS pixels.
  * @inline
  */
 interface Box {
@@ -33,7 +36,10 @@ interface Box {
   readonly height: number;
 }
 
-/** Firefox's `drawImage` skips pixels, whatever quality it is asked for. Closes `bitmap`. */
+/**
+ * Scales `bitmap` down to fit `box` and `sideMax`, and closes the original. `drawImage` is not used for this, because
+ * in Firefox it skips pixels regardless of the requested quality.
+ */
 function shrink(bitmap: ImageBitmap, box: Box, sideMax: number): Promise<ImageBitmap> {
   const fit = devicePixelRatio * Math.min(box.width / bitmap.width, box.height / bitmap.height);
   const scale = Math.min(1, fit, sideMax / Math.max(bitmap.width, bitmap.height));
@@ -45,7 +51,7 @@ function shrink(bitmap: ImageBitmap, box: Box, sideMax: number): Promise<ImageBi
 function paint(bitmap: ImageBitmap, canvas: Canvas): void {
   canvas.width = bitmap.width;
   canvas.height = bitmap.height;
-  // This keeps the pixels off the graphics card, which can lose them.
+  // `willReadFrequently` keeps the pixels off the GPU, where they can be lost.
   const context = canvas.getContext("2d", { willReadFrequently: true }) as CanvasRenderingContext2D;
   context.fillStyle = "white";
   context.fillRect(0, 0, canvas.width, canvas.height);
@@ -53,12 +59,13 @@ function paint(bitmap: ImageBitmap, canvas: Canvas): void {
 }
 
 /**
- * Draws an untrusted file as `<Chat>` does, if its bytes are a PNG, JPEG, GIF or WebP: whole, on white, and only its first frame.
- * It gives the canvas the picture's shape, with at most 800 pixels on a side. Unless the result is `picture`, nothing is drawn.
- * It needs a browser. In a report, draw only a file whose `status` is `matches`.
+ * Draws an untrusted PNG, JPEG, GIF or WebP file the way `<Chat>` does: uncropped, on a white background, and with only
+ * its first frame. The format is detected from the file's bytes. The canvas is resized to the picture's aspect ratio,
+ * with at most 800 pixels per side. Nothing is drawn unless the result is `picture`. Requires a browser. In a report,
+ * draw only files whose `status` is `matches`.
  *
- * `box` is the room that your page gives the canvas. A browser shrinks a larger canvas by skipping pixels, and a liar can put another
- * picture into those that remain.
+ * `box` is the space that your page gives the canvas. It matters because a browser shrinks a larger canvas by skipping
+ * pixels, and a dishonest sender can hide a different picture in the pixels that remain.
  *
  * @throws the signal's reason, or `invalid-options` if the file cannot be read.
  */
@@ -76,8 +83,8 @@ function draw(file: Blob, canvas: Canvas, box: Box, sideMax: number, signal: Abo
     const bytes = await bytesOf(file);
     const check = checkPicture(bytes);
     if (check !== "picture") return check;
-    // The new blob has no type, so the author cannot choose the decoder.
-    // Expected: an InvalidStateError, if the browser cannot decode it.
+    // The new blob has no MIME type, so the author cannot choose the decoder.
+    // Expected: an InvalidStateError, if the browser cannot decode the picture.
     const bitmap = await createImageBitmap(new Blob([bytes]))
       .then((whole) => shrink(whole, box, sideMax))
       .catch(() => undefined);

@@ -1,4 +1,5 @@
-// How a post names a file, how a liar's names are shown and saved, and what a report says about supplied files.
+// Tests how a post refers to a file, how deceptive file names are shown and saved, and what a report says about
+// supplied files.
 
 import assert from "node:assert/strict";
 import { createCipheriv, createHash, randomBytes } from "node:crypto";
@@ -9,7 +10,7 @@ import { contentText, readContent, readFiles, safeFileName } from "../index.ts";
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
 
-/** Makes a file's part as the guide describes it, with Node's own cipher. */
+/** Builds the content part that describes an attached file, following the guide and using Node's own cipher. */
 function partOf(text, changes = {}) {
   const key = randomBytes(32);
   const cipher = createCipheriv("aes-256-gcm", key, Buffer.alloc(12));

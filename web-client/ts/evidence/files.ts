@@ -1,8 +1,9 @@
 /**
- * A post has only the hash of a file, and its reader wants to know whether the file in her hands is that one. This file compares the files
- * that a reader supplies with those that the posts name. Start at `matchFiles`.
+ * Compares the files that a report's reader supplies with the attachments that the posts refer to. A post contains only
+ * a file's hash, and the reader wants to know whether their copy is the same file. Start at `matchFiles`.
  *
- * Only hashes count. A file's name and type are its author's words, so no sentence here quotes them.
+ * Only hashes are compared. A file's name and type are chosen by the post's author, so the report's sentences never
+ * quote them.
  */
 import { safeFileName } from "../rules/content/file_name.js";
 import { markedJson } from "../rules/content/hidden.js";
@@ -13,47 +14,61 @@ import type { HistoryEntry } from "../rules/types.js";
 import type { Doubt, Finding } from "./finding.js";
 import type { Bytes } from "../rules/util/bytes.js";
 
-/** A file that the reader has. Its name only labels it in the report. */
+/**
+ * A file that the reader supplies for comparison with a post's attachment. Its name is used only to label it in the
+ * report.
+ */
 export type SuppliedFile = Blob & { readonly name?: string };
 
-/** A file that a message names. */
+/** A file attached to a message, and the result of comparing it with the supplied files. */
 export interface ReportedFile {
-  /** The number of the message, from 1. */
+  /** The number of the message that the file is attached to, starting at 1. */
   readonly message: number;
-  /** The file's number in that message, from 1. */
+  /** The file's number within its message, starting at 1. */
   readonly number: number;
-  /** In hexadecimal, as `sha256sum` prints it. */
+  /** The file's SHA-256 hash in hexadecimal, as printed by `sha256sum`. */
   readonly sha256: string;
   /**
-   * - `matches`: a supplied file is the one that the author named, and the one that a download gives.
+   * The result of comparing this attachment with the supplied files.
+   *
+   * - `matches`: a supplied file is both the one that the author described and the one that members could download.
    * - `not-supplied`: no supplied file has this hash.
-   * - `conflicts`: a supplied file has this hash, but the message points to another upload. No member could download it.
-   * - `unchecked`: a supplied file has this hash, but too many messages name it to check them all.
+   * - `conflicts`: a supplied file has this hash, but the message points to a different upload, so no member could have
+   *   downloaded it.
+   * - `unchecked`: a supplied file has this hash, but too many messages refer to it to check them all.
    */
   readonly status: "matches" | "not-supplied" | "conflicts" | "unchecked";
-  /** The index of the supplied file with this hash. */
+  /** The index of the supplied file with this hash, if there is one. */
   readonly supplied: number | undefined;
-  /** Whole sentences that say the same. */
+  /** A description of `status` in complete sentences. */
   readonly text: string;
 }
 
 /** The result of {@link matchFiles}. */
 export interface FileMatching {
   readonly files: readonly ReportedFile[];
-  /** The labels of the supplied files that no message names. */
+  /** The labels of the supplied files that no message refers to. */
   readonly strays: readonly string[];
 }
 
-/** One line of a post can make the check encrypt 25 MiB. So a supplied file is encrypted with only this many keys. */
+/**
+ * The maximum number of keys with which one supplied file is encrypted for comparison. Without a limit, every short
+ * reference in a post could make the check encrypt another 25 MiB.
+ */
 const KEYS_PER_FILE_MAX = 32;
-/** How many files of each status a finding lists. The page also shows each below its message. */
+/**
+ * The maximum number of files of each status that the finding lists. The verification page also shows every file below
+ * its message.
+ */
 const LISTED_MAX = 20;
 
-/** A supplied file, which is in memory only while it is hashed or encrypted. */
+/**
+ * A supplied file that may match an attachment. Its contents are in memory only while it is being hashed or encrypted.
+ */
 class Candidate {
   readonly index: number;
   readonly #file: SuppliedFile;
-  /** The digest of its ciphertext, by key. */
+  /** The digests of the file's ciphertext, keyed by encryption key. */
   readonly #digests = new Map<string, string>();
 
   constructor(file: SuppliedFile, index: number) {
@@ -66,14 +81,14 @@ class Candidate {
     return typeof name === "string" ? markedJson(safeFileName(name)) : `number ${this.index + 1}`;
   }
 
-  /** `undefined` if no post can name a file of this size. */
+  /** Returns the file's SHA-256 hash, or `undefined` if the file is too large to be an attachment. */
   async hash(): Promise<string | undefined> {
     return this.#file.size > FILE_BYTES_MAX ? undefined : sha256(await this.#bytes());
   }
 
   /**
-   * Compares the rest of a file that has this one's hash. A post also names the upload: encryption has no randomness but the key,
-   * so it can be repeated.
+   * Checks that an attachment with the same hash as this file also matches it in size and in the digest of the
+   * encrypted upload. That digest can be recomputed, because encryption is deterministic for a given key.
    */
   async compare(named: FilePart): Promise<Pick<ReportedFile, "status" | "text">> {
     const supplied = `the supplied file ${this.label}`;
@@ -97,7 +112,7 @@ class Candidate {
   }
 }
 
-/** Yields every named file, as not supplied. */
+/** Yields every file attached to `posts`, with the initial status `not-supplied`. */
 function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [ReportedFile, FilePart]> {
   for (const [position, { content }] of posts.entries()) {
     for (const [index, part] of readFiles(content).entries()) {
@@ -111,13 +126,17 @@ function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [Report
   }
 }
 
-/** The matching for a reader who has supplied nothing. */
+/** Returns the result of file matching for a reader who has supplied no files. */
 export const withoutFiles = (posts: readonly HistoryEntry[]): FileMatching => ({
   files: Array.from(namedFiles(posts), ([reported]) => reported),
   strays: [],
 });
 
-/** @throws the signal's reason, or the error of a file that cannot be read. */
+/**
+ * Compares the `supplied` files with the attachments of `posts`.
+ *
+ * @throws the signal's reason, or the error from a file that cannot be read.
+ */
 export async function matchFiles(
   posts: readonly HistoryEntry[],
   supplied: readonly SuppliedFile[],
@@ -142,7 +161,10 @@ export async function matchFiles(
   return { files, strays };
 }
 
-/** The report's section on files. It names each file that was not compared, so that a reader does not take it as verified. */
+/**
+ * Returns the report's finding on attached files. It points out the files that were not compared, so that the reader
+ * does not assume they were verified.
+ */
 export function filesFinding({ files, strays }: FileMatching): Finding[] {
   if (files.length + strays.length === 0) return [];
   const having = (status: ReportedFile["status"]) => files.filter((file) => file.status === status);

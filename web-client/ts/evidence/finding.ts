@@ -1,9 +1,12 @@
-/** The report on an exported history is a list of findings. Several files write them, and `findings.ts` collects them. */
+/**
+ * The types of the findings that make up the report on an exported history. Several files produce findings, and
+ * `findings.ts` collects them.
+ */
 import type { PostMark } from "../rules/display/types.js";
 
 /**
- * Something that a valid file leaves in doubt: the kind of a message's mark, or one that concerns the whole file.
- * {@link severityOf} says what it does to the verdict. Any release may add kinds.
+ * Something that a valid export leaves in doubt: either the kind of a mark on one message, or a doubt about the whole
+ * file. {@link severityOf} returns its effect on the verdict. Any release may add new kinds.
  */
 export type Doubt =
   | PostMark["kind"]
@@ -18,7 +21,10 @@ export type Doubt =
   | "undated"
   | "unclear-member";
 
-/** The answer to one question about a valid file. `support` says how well the file supports it. */
+/**
+ * The answer to one question about a valid export, such as whether it is complete. `support` rates how well the file
+ * supports that answer.
+ */
 export type Finding = {
   readonly topic:
     | "content"
@@ -32,8 +38,8 @@ export type Finding = {
     | "time"
     | "server";
   readonly question: string;
-  /** A few words, without a full stop. */
+  /** A short answer to `question`, without a full stop. */
   readonly answer: string;
-  /** Whole sentences. */
+  /** The explanation of the answer, in complete sentences. */
   readonly details: readonly string[];
 } & ({ readonly support: "full" } | { readonly support: "partial" | "none"; readonly doubts: readonly Doubt[] });

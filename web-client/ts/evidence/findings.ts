@@ -1,7 +1,7 @@
 /**
- * Valid signatures do not yet tell a reader how far to trust an export. This file builds the findings in the report on a valid exported
- * history. A *finding* answers one question, such as "Is it the whole conversation?", and rates how well the signatures support the answer.
- * Start at `findingsOf`.
+ * Builds the findings in the report on a valid export, because valid signatures alone do not tell a reader how far to
+ * trust it. A *finding* answers one question, such as "Is it the whole conversation?", and rates how well the
+ * signatures support the answer. Start at `findingsOf`.
  */
 import { timeText } from "../rules/content/text.js";
 import type { Completeness, VerifiedExport } from "./verify.js";
@@ -14,7 +14,10 @@ import { confirmedAt, hasMore, misdatedOf, reachOf } from "./reach.js";
 import { statesFinding } from "./states.js";
 import type { Doubt, Finding } from "./finding.js";
 
-/** Returns the findings, the gravest first. Those about devices, states, order, dates, wording and files are left out if the file gives nothing to say. */
+/**
+ * Returns the findings for a valid export, most serious first. Those about devices, states, order, dates, wording and
+ * files are omitted if there is nothing to report.
+ */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
@@ -35,7 +38,10 @@ export function findingsOf(
   ]);
 }
 
-/** A quorum counts names, and one person can have many. So only a member's own signatures protect that member. */
+/**
+ * Returns the finding on whether the messages are unchanged. A quorum counts names, and one person can hold many, so a
+ * member is protected only as far as its own signatures reach.
+ */
 function content(result: VerifiedExport): Finding {
   const asked = { topic: "content", question: "Are the messages unchanged?" } as const;
   const signed = "Each is exactly as its author signed it.";
@@ -126,7 +132,10 @@ function completeness(result: VerifiedExport): Finding {
   return { ...asked, support: "partial", doubts: ["open-end"], answer, details };
 }
 
-/** Names the messages that have one of the wanted marks, and repeats the gravest marks. */
+/**
+ * Summarises the messages that have a mark selected by `isWanted`. Returns a phrase that lists their numbers, and the
+ * texts and kinds of the most serious marks.
+ */
 function marked(
   messages: readonly ReportedMessage[],
   isWanted: (mark: Mark) => boolean,
@@ -186,7 +195,7 @@ function wording({ members }: VerifiedExport, messages: readonly ReportedMessage
   ];
 }
 
-/** Says by when the file existed, if the server has dated it. */
+/** Returns the finding on when the file existed, which is proven only if the server has timestamped it. */
 function time({ existedBefore }: VerifiedExport): Finding {
   const asked = { topic: "time", question: "When did it exist?" } as const;
   return existedBefore === undefined
@@ -210,7 +219,7 @@ function time({ existedBefore }: VerifiedExport): Finding {
       };
 }
 
-/** Says whether the file is from the server whose key the reader has given. */
+/** Returns the finding on whether the file comes from the server whose key the reader supplied. */
 function server(isKeyTrusted: boolean): Finding {
   const asked = { topic: "server", question: "Is it from the right server?" } as const;
   return isKeyTrusted

@@ -1,6 +1,7 @@
 /**
- * Writes the lines of the coloured box, which may be all that a reader reads. The first says what the signatures prove
- * and who signed, the second whether the file is complete, and the third what to read before relying on it.
+ * Writes the text of the report's coloured verdict box, which may be all that a reader looks at. The first line says
+ * what the signatures prove and who signed, the second whether the file is complete, and the third what to read before
+ * relying on it.
  */
 import type { VerifiedExport } from "./verify.js";
 import type { AgentAddress } from "../rules/types.js";
@@ -10,7 +11,10 @@ import type { ReportedMessage } from "./messages.js";
 import { namesText } from "./names.js";
 import { confirmedAt, hasMore, misdatedOf, reachOf, silentOf } from "./reach.js";
 
-/** More members than this are counted. The summary and the findings name them. */
+/**
+ * The maximum number of members that the headline lists by name. Above that, it gives only a count, and leaves the
+ * names to the summary and the findings.
+ */
 const NAMES_MAX = 4;
 
 function whoText(some: readonly { readonly agent: AgentAddress }[], { members }: VerifiedExport): string {
@@ -18,7 +22,11 @@ function whoText(some: readonly { readonly agent: AgentAddress }[], { members }:
   return `${some.length === members.length ? "all" : `${some.length} of the`} ${members.length} members`;
 }
 
-/** Names only the members whose own signatures cover every message. Until the server is checked, a name proves nobody. */
+/**
+ * Returns the start of the headline, which says who signed the messages. It lists only the members whose own signatures
+ * cover every message. Unless the server's key is trusted, it says "in the name of", because a name then proves
+ * nothing.
+ */
 export function provenText(result: VerifiedExport, isKeyTrusted: boolean): string {
   const { length } = result.posts;
   if (length === 0) return "This file has no messages";
@@ -30,7 +38,10 @@ export function provenText(result: VerifiedExport, isKeyTrusted: boolean): strin
   return `${what} signed ${isKeyTrusted ? "by" : "in the name of"} ${signers}`;
 }
 
-/** Says what is missing for a proof that no message follows. It continues a sentence after "but". */
+/**
+ * Returns why the file does not prove that no further message follows, as a clause to put after "but". Returns an empty
+ * string if the file is proven complete.
+ */
 export function openEndText(result: VerifiedExport): string {
   const { complete, fromFirstPost } = result;
   if (!fromFirstPost) return "the file is only an excerpt";
@@ -47,18 +58,24 @@ export function openEndText(result: VerifiedExport): string {
   return reasons.filter(Boolean).join(", and ");
 }
 
-/** Says since when a file is known to be complete, or else how to find out what it lacks. */
+/**
+ * Returns a line that gives the time as of which the file is known to be complete, or else advises how to obtain any
+ * missing messages.
+ */
 export function completenessText(result: VerifiedExport): string {
   if (!result.fromFirstPost) return "Earlier and later messages may be missing. Ask for the whole export.";
   if (openEndText(result) === "") return `Complete as of ${timeText(confirmedAt(result))}.`;
   const silent = silentOf(result);
   const request = silent.length > 0 ? `Ask ${whoText(silent, result)} for their export.` : "Ask for a newer export.";
-  // The others could have replaced what a member wrote after the last post that it signed.
+  // The other members could have replaced anything that a member wrote after the last post that it signed.
   const isUnsigned = silent.some(({ agent }) => reachOf(agent, result) < result.posts.length);
   return `${isUnsigned ? "Some" : "Later"} messages may be missing. ${request}`;
 }
 
-/** Points to a file's `warnings`, or else to its notes, if it has any. */
+/**
+ * Returns a line that directs the reader to the file's `warnings`, or to its notes if there are no warnings. Returns
+ * `undefined` if there are neither.
+ */
 export function cautionText(messages: readonly ReportedMessage[], warnings: readonly Doubt[]): string | undefined {
   if (warnings.length > 0) {
     const [warned, ...others] = messages.filter(({ marks }) => marks.some(({ isWarning }) => isWarning));

@@ -1,4 +1,4 @@
-// How a report shows a post, and which posts it marks.
+// Tests how a report shows a post, and which posts it marks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,7 +12,10 @@ const text = (words) => ({ type: "text", text: words });
 const data = (value) => ({ type: "data", value });
 const context = (after, more) => data({ conclave: "context", at: NOW, after: after && hash(after), ...more });
 
-/** Reports posts, each given as its author and its parts. The hash of message N is `hash(N)`. */
+/**
+ * Returns the reported messages for `posts`, each given as its author followed by its parts. The hash of message N is
+ * `hash(N)`.
+ */
 function report(...posts) {
   return reportMessages({
     verified: true,

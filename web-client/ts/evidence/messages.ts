@@ -1,9 +1,9 @@
 /**
- * This file puts the posts of an exported history into the words of its report. `displayOf` decides what each shows, with a
- * *mark* for each way in which it could be misread. Start at `reportMessages`.
+ * Converts the posts of an exported history into the messages of its report. `displayOf` decides what each post shows,
+ * and adds a *mark* for each way in which the post could be misread. Start at `reportMessages`.
  *
- * What an author was shown is only that author's claim. So a mark never blames one member on another's word, and never
- * states as a fact that an author saw a post.
+ * What an author was shown is only that author's claim, so a mark never blames one member on the word of another, and
+ * never states as fact that an author saw a post.
  */
 import { type ShownPart, timeText } from "../rules/content/text.js";
 import { type AuthorState, displayOf, readingOf } from "../rules/display/display.js";
@@ -18,45 +18,57 @@ import type { ReportedFile } from "./files.js";
 import { namesText } from "./names.js";
 import { isNote } from "./severity.js";
 
-/** A reason why a message could be misread. */
+/** A warning or note that explains how a message could be misread. */
 export interface Mark {
   /**
-   * As in a row of a view, but a report gives `no-context` to every reply without a context. Any release may add kinds.
-   * Only a report has these:
+   * The kind of mark. The kinds are the same as on a view's rows, except that a report gives `no-context` to every
+   * reply without a context. Any release may add new kinds. These appear only in reports:
    *
-   * - `date`: the message's date contradicts another.
+   * - `date`: the message's date contradicts another date.
    * - `unchecked-file`: an attached file was not compared with a supplied one.
-   * - `unsent-file`: the message names a supplied file, but the members could not have downloaded it.
+   * - `unsent-file`: the message refers to a supplied file, but the members could not have downloaded it.
    */
   readonly kind: PostMark["kind"] | "date" | "unchecked-file" | "unsent-file";
-  /** `false` for a *note*, which changes neither the verdict nor the exit status. Do not show a note as a warning. */
+  /**
+   * Whether the mark is a warning. If not, it is a *note*, which affects neither the verdict nor the exit status. Do
+   * not display a note as a warning.
+   */
   readonly isWarning: boolean;
-  /** The finding that it belongs to. */
+  /** The topic of the finding that this mark belongs to. */
   readonly topic: "order" | "dates" | "wording" | "files";
-  /** Whole sentences, which quote nothing from the post. */
+  /** An explanation in complete sentences. It never quotes the post. */
   readonly text: string;
 }
 
-/** A post, in the words that the page and the commands show. */
+/** A post as the verification page and the command-line tools present it. */
 export interface ReportedMessage {
-  /** Counts from 1. */
+  /** The message's number in the file, starting at 1. */
   readonly number: number;
-  /** The author's name, or the user of a device. */
+  /** The author's name or, if the author is a device, its user. */
   readonly author: string;
-  /** Whether the author was a retired or suspended device when the server dated the file. */
+  /** Whether the author was retired or suspended when the server timestamped the file. */
   readonly isRetired: boolean;
-  /** A sentence with the time that the author claims; `undefined` for a post without a context. */
+  /**
+   * A sentence giving the time at which the author claims to have written the post, or `undefined` for a post without a
+   * context.
+   */
   readonly written: string | undefined;
-  /** The earlier message that this one answers: a line that names it, and its words. */
+  /** The earlier message that this one replies to: a title that identifies it, and its quoted text. */
   readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
   readonly parts: readonly ShownPart[];
-  /** Its warnings and notes. A program that acts on a message must check them, even if the file is `verified`. */
+  /**
+   * The message's warnings and notes. A program that acts on a message must check them, even if the file's verdict is
+   * `verified`.
+   */
   readonly marks: readonly Mark[];
-  /** A sentence with the members that signed and stored it. */
+  /** A sentence listing the members that signed and stored the message. */
   readonly signers: string;
 }
 
-/** Each text continues a sentence that ends in "has". */
+/**
+ * The explanation of each way in which a post's content can mislead. Each text completes a sentence that starts with
+ * "Has".
+ */
 const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
   "hidden-text": "hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
   "file-name":
@@ -117,7 +129,10 @@ function datedOf(post: HistoryEntry, transcript: Transcript): DatedPost {
   return { post, context, follows: context ? followedBy(transcript, post.position, context) : [] };
 }
 
-/** Returns the verified posts of a file, with their marks. A file's positions count from 0, also in an excerpt. */
+/**
+ * Returns the verified posts of an export as report messages, with their marks. Positions count from 0 at the file's
+ * first post, even in an excerpt.
+ */
 export function reportMessages(result: ExportVerification, files: readonly ReportedFile[] = []): ReportedMessage[] {
   const { posts, members } = result;
   const transcript = new Transcript().update(posts);
@@ -139,7 +154,8 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
     const { parts, at, quotation, isRetired, ...display } = displayOf(transcript, index, stateOf);
     const number = post.position + 1;
     const author = nameOf(post.author);
-    // A view marks only the pattern that a slipped-in post leaves. But no pattern proves that none was slipped in.
+    // A view adds this mark only where the order suggests that a post was slipped in. A report marks every reply
+    // without a context, because no order can rule that out.
     const lacksContext = firstReply >= 0 && index >= firstReply && at === undefined;
     const found = [...display.marks];
     if (lacksContext && !found.some(({ kind }) => kind === "no-context"))

@@ -1,11 +1,11 @@
-// How a report names users and programs, so that none can pose as another.
+// Tests how a report names users and programs, so that none can pose as another.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { devicesFinding } from "./devices.ts";
 import { lookalikes, namesText } from "./names.ts";
 
-// The values of `crates/crypto/src/user.rs`.
+// These values are taken from `crates/crypto/src/user.rs`.
 const DANA = {
   agent: "agent:u-aaaqeayeaudaocajbifqydiob4",
   agentId: "agt_AAECAwQFBgcICQoLDA0ODw",

@@ -1,13 +1,16 @@
 /**
- * A member chooses its own name, and could pick one that passes for another's. This file formats members' names for a report, and detects
- * names that look alike.
+ * Formats members' names for a report, and detects names that look alike. Members choose their own names, and could
+ * pick one that passes for another member's.
  */
 import type { Member } from "../rules/evidence/certified.js";
 import { idOf } from "../rules/addresses.js";
 import type { AgentAddress } from "../rules/types.js";
 import { userText } from "../rules/users/user_text.js";
 
-/** A device goes by its user. Its own name is added only where two members have that user. */
+/**
+ * Returns the name under which a report shows `agent`. A device is shown as its user, and the device's own name is
+ * added only if another member has the same user.
+ */
 function nameIn(members: readonly Member[], agent: AgentAddress): string {
   const name = agent.slice("agent:".length);
   const user = members.find((member) => member.agent === agent)?.user;
@@ -16,11 +19,14 @@ function nameIn(members: readonly Member[], agent: AgentAddress): string {
   return userText(idOf(user)) + (isShared ? ` on ${name}` : "");
 }
 
-/** Joins words as "ann, bob and eve". */
+/** Joins words into a list such as "ann, bob and eve". */
 export const listText = (words: readonly string[]): string =>
   [words.slice(0, -1).join(", "), words.at(-1)].filter(Boolean).join(" and ");
 
-/** Formats agents as a report does: "ann, bob and eve". With a file's `members`, it shows a device as its user, safely quoted. */
+/**
+ * Formats a list of agents as a report does, such as "ann, bob and eve". If the file's `members` are given, a device is
+ * shown as its user, safely quoted.
+ */
 export function namesText(
   agents: readonly { readonly agent: AgentAddress }[],
   members: readonly Member[] = [],
@@ -28,7 +34,10 @@ export function namesText(
   return listText(agents.map(({ agent }) => nameIn(members, agent)).sort());
 }
 
-/** Gives names that a reader easily confuses the same form. A name has only `a` to `z`, digits and hyphens; a user id has capitals too. */
+/**
+ * Normalises a name so that easily confused names become equal. An agent's name contains only `a` to `z`, digits and
+ * hyphens, but a user id can also contain capitals.
+ */
 function shapeOf(name: string): string {
   return name
     .toLowerCase()

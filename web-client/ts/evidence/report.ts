@@ -1,6 +1,6 @@
 /**
- * The page and the commands must give one file the same verdict. So the rule that derives it from the findings is here, with the public
- * option and result types of `checkExport`.
+ * The public option and result types of `checkExport`, and the rule that derives the verdict from the findings. The
+ * verification page and the command-line tools share that rule, so that they give a file the same verdict.
  */
 import type { ExportVerification, VerifyOptions } from "./verify.js";
 import { invalidOptions } from "../rules/errors.js";
@@ -13,14 +13,21 @@ import type { Finding } from "./finding.js";
 import { type Severity, severityOf } from "./severity.js";
 import type { Explanation } from "./wording.js";
 
-/** How to check a file. Only `key` and `files` can change the report, so the page and the commands agree on every file. */
+/**
+ * Options for `checkExport`. Only `key` and `files` affect the report, so the verification page and the command-line
+ * tools agree on every file.
+ */
 export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
   /**
-   * The Registry's key, from a source that you trust: a JWK, its JSON text, its thumbprint URI or its fingerprint. Without it,
-   * the key in the file is used, and the best verdict is `intact`. A file without a header needs the whole key.
+   * The Registry's key, obtained from a source that you trust: a JWK, its JSON text, its thumbprint URI or its
+   * fingerprint. If omitted, the key in the file is used, and the best possible verdict is `intact`. A file without a
+   * header requires the full key.
    */
   readonly key?: Ed25519Jwk | string | undefined;
-  /** Files to compare with those that the posts name. A named file that is not among them gets a note, and the reverse gives `wrong-file`. */
+  /**
+   * Files to compare with the posts' attachments. An attachment that is not among them receives a note, and a supplied
+   * file that matches no attachment results in the verdict `wrong-file`.
+   */
   readonly files?: readonly SuppliedFile[] | undefined;
 }
 
@@ -32,7 +39,12 @@ const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
   wasm: true,
 });
 
-/** @throws {@link client!ConclaveError ConclaveError} `invalid-options` for an unknown option, or for `files` that are no blobs. */
+/**
+ * Validates the options of `checkExport`.
+ *
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-options` for an unknown option, or if `files` is not an
+ *   array of blobs.
+ */
 export function checkReportOptions(options: CheckOptions): void {
   checkNames(options);
   const { files = [] } = options;
@@ -42,21 +54,26 @@ export function checkReportOptions(options: CheckOptions): void {
 /** The result of {@link checkExport}. */
 export interface Report extends Explanation {
   /**
-   * The colour describes the file. Notes on single messages do not change it, so also check each message's `marks`.
+   * The overall result, and the colour in which to show it. It describes the file as a whole. Notes on individual
+   * messages do not affect it, so also check each message's `marks`.
    *
    * - `verified` (green): the file is genuine, and every member has confirmed that it is complete.
-   * - `open-ended` (grey): the file is genuine, but not every member has confirmed its end.
-   * - `partial` (yellow): the signatures are valid, but at least one finding warns.
-   * - `intact` (yellow): the file is valid under its own key. Anybody can make such a file, with any names.
-   * - `wrong-file` (red): the file is valid, but one of the supplied `files` is not among those that it names.
-   * - `failed` (red): the file is not valid, or could not be checked.
+   * - `open-ended` (grey): the file is genuine, but not every member has confirmed where it ends.
+   * - `partial` (yellow): the signatures are valid, but at least one finding has a warning.
+   * - `intact` (yellow): the file is valid under the key that it contains. Anyone can create such a file, with any
+   *   names.
+   * - `wrong-file` (red): the file is valid, but one of the supplied `files` is not among its attachments.
+   * - `failed` (red): the file is invalid, or could not be checked.
    */
   readonly verdict: "verified" | "open-ended" | "partial" | "intact" | "wrong-file" | "failed";
-  /** Whether the check failed only because neither the file nor the caller supplied a whole key. */
+  /** Whether the check failed only because neither the file nor the caller supplied the Registry's full key. */
   readonly needsKey: boolean;
-  /** The fingerprint of the key that the file names, or else of the given key. */
+  /** The fingerprint of the Registry key in the file's header or, if there is none, of the supplied key. */
   readonly fingerprint: string | undefined;
-  /** The result of `verify`; `undefined` if there was no key to run it with. */
+  /**
+   * The result of `verify`, or `undefined` if the check failed before verification, for example because the key is
+   * missing or does not match.
+   */
   readonly result: ExportVerification | undefined;
 }
 

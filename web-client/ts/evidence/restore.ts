@@ -1,13 +1,14 @@
 /**
- * A file that was sent by mail or saved by an editor must still verify. This is a streaming normalizer for an export. It
- * undoes what editors and mail programs do to a text file: another encoding, other line ends, and added white space. Start at `restore`.
+ * A streaming normaliser for exports, so that a file still verifies after being emailed or saved by an editor. It
+ * undoes the changes that such programs make to a text file: a different encoding, different line endings and added
+ * whitespace. Start at `restore`.
  *
- * A line of an export is JSON without white space around it or line breaks inside, so no repair can change a signed byte. The
- * restored bytes are verified like any others.
+ * Each line of an export is JSON with no surrounding whitespace and no line breaks inside it, so a repair can never
+ * change a signed byte. The restored bytes are verified like any others.
  */
 import { streamOf } from "../rules/util/blob.js";
 
-/** A kind of damage that was undone. */
+/** A kind of harmless damage to an export that was repaired before verification. */
 export type Repair = "encoding" | "line-ends" | "empty-lines" | "spaces";
 
 const LINE_FEED = 0x0a;
@@ -15,25 +16,31 @@ const RETURN = 0x0d;
 const UTF8_MARK = [0xef, 0xbb, 0xbf];
 const UTF16_MARKS = { "utf-16le": [0xff, 0xfe], "utf-16be": [0xfe, 0xff] };
 
-/** Far more than a valid line. A longer one is passed on as it is, and the verifier refuses it. */
+/**
+ * The limit on buffering a line, far above the length of any valid line. A longer line is passed through unchanged, and
+ * the verifier rejects it.
+ */
 const LINE_BYTES_MAX = 4 * 1024 * 1024;
 
 const startsWith = (bytes: Uint8Array, mark: readonly number[]): boolean =>
   mark.every((byte, at) => bytes[at] === byte);
 const isBlank = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x09;
 
-/** Takes a file in chunks, and returns the restored file in chunks. */
+/** Repairs a file's encoding, line endings and whitespace, one chunk at a time. */
 class Restorer {
   readonly repairs = new Set<Repair>();
-  /** Set if the file is UTF-16, as Windows PowerShell writes it. */
+  /** The decoder for a UTF-16 file, such as Windows PowerShell writes. `undefined` for UTF-8. */
   readonly #decoder: InstanceType<typeof TextDecoder> | undefined;
   /** How many bytes of a UTF-8 byte order mark are still to be skipped. */
   #markBytes: number;
   #line = new Uint8Array(0);
-  /** A line feed after a carriage return ends no second line. */
+  /** Whether the previous byte was a carriage return, so that CRLF counts as a single line ending. */
   #isAfterReturn = false;
 
-  /** `start` is the file's first bytes, at least three if it has as many. */
+  /**
+   * `start` is the start of the file, used to detect a byte order mark. It must be at least three bytes long, unless
+   * the file is shorter.
+   */
   constructor(start: Uint8Array) {
     const [encoding] = Object.entries(UTF16_MARKS).find(([, mark]) => startsWith(start, mark)) ?? [];
     this.#decoder = encoding === undefined ? undefined : new TextDecoder(encoding);
@@ -41,7 +48,7 @@ class Restorer {
     if (encoding !== undefined || this.#markBytes > 0) this.repairs.add("encoding");
   }
 
-  /** Returns the lines that this chunk completes. */
+  /** Consumes a chunk, and yields the repaired lines that it completes. */
   *take(chunk: Uint8Array): Generator<Uint8Array> {
     const bytes = this.#decoder
       ? new TextEncoder().encode(this.#decoder.decode(chunk, { stream: true }))
@@ -62,7 +69,10 @@ class Restorer {
     if (this.#line.length > LINE_BYTES_MAX) yield this.#takeLine();
   }
 
-  /** Returns the last line, if it had no line end. A line that was cut gets none, so that the verifier can say so. */
+  /**
+   * Yields the last line if it was unterminated, and adds the missing line ending. A truncated line is left
+   * unterminated, so that the verifier can report the file as cut short.
+   */
   *end(): Generator<Uint8Array> {
     if (this.#line.length === 0) return;
     if (isCut(this.#line)) return yield this.#takeLine();
@@ -97,28 +107,30 @@ class Restorer {
   }
 }
 
-/** Whether a line begins like a JSON object and is none. */
+/** Returns whether a line looks truncated: it starts like a JSON object but does not parse. */
 function isCut(line: Uint8Array): boolean {
   const text = new TextDecoder().decode(line).trim();
   try {
     JSON.parse(text);
     return false;
   } catch {
-    // Expected: a SyntaxError, which is the answer.
+    // Expected: a SyntaxError, which means that the line is not valid JSON.
     return text.startsWith("{");
   }
 }
 
-/** Enough of a file to hold the start of its first line, after any harmless damage. */
+/**
+ * The number of bytes to read in order to obtain the start of a file's first line, allowing for any harmless damage.
+ */
 const START_BYTES = 4_096;
 
-/** A file with the changes undone that editors and mail programs make. */
+/** A file from which the changes made by editors and mail programs have been removed. */
 export interface RestoredFile {
-  /** The first few kilobytes. */
+  /** The file's first line, truncated to a few kilobytes. */
   readonly start: string;
-  /** Reads the whole file. */
+  /** Returns a stream of the whole restored file. */
   readonly read: () => ReadableStream<Uint8Array>;
-  /** It fills while the file is read. */
+  /** The kinds of damage repaired so far. The set grows as the file is read. */
   readonly repairs: ReadonlySet<Repair>;
 }
 

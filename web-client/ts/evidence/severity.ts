@@ -1,22 +1,25 @@
-/** Classifies the doubts about a valid file as warnings, an open end, or notes. The verdict follows from that. */
+/**
+ * Classifies each doubt about a valid export as a warning, an open end or a note. The verdict is derived from this
+ * classification.
+ */
 import type { Doubt } from "./finding.js";
 
 /**
- * What a doubt does to the verdict.
+ * The effect of a doubt on an export's verdict.
  *
- * - `warning`: the file is yellow at best.
- * - `open-end`: the file is grey at best, because not every member has confirmed where it ends.
- * - `note`: nothing. A note describes one message, and honest conversations have them every day.
+ * - `warning`: the verdict is yellow at best.
+ * - `open-end`: the verdict is grey at best, because not every member has confirmed where the file ends.
+ * - `note`: no effect. A note describes a single message, and notes are routine in honest conversations.
  */
 export type Severity = "warning" | "open-end" | "note";
 
-/** The doubts that are only notes, the gravest first. */
+/** The doubts that are only notes and do not affect the verdict, most serious first. */
 export const NOTES = ["overtaking", "crossed", "reordered", "no-context", "unchecked-file"] as const;
 export type Note = (typeof NOTES)[number];
 
 export const isNote = (doubt: Doubt): doubt is Note => NOTES.some((note) => note === doubt);
 
-/** Returns the highest severity among some doubts, such as those of a finding. An empty list gives `note`. */
+/** Returns the highest severity among `doubts`, such as those of a finding, or `note` if the list is empty. */
 export function severityOf(doubts: readonly Doubt[]): Severity {
   if (doubts.every(isNote)) return "note";
   return doubts.every((doubt) => isNote(doubt) || doubt === "open-end" || doubt === "unsigned")

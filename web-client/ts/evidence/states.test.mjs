@@ -1,4 +1,5 @@
-// What a report says about the states that the Registry has signed for a file's signers.
+// Tests what a report says about the signers' states (such as active or retired), which the Registry signs in a file's
+// timestamp.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * A file that a thief has signed with a retired key looks like one whose signer signed out after an honest deal. This finding
- * says what the server knew of each signer. It accuses nobody.
+ * The finding that reports each signer's state, as known to the server. It accuses no one, because a file that a thief
+ * signed with a retired key looks the same as one whose signer signed out after an honest deal.
  */
 import type { VerifiedExport } from "./verify.js";
 import { timeText } from "../rules/content/text.js";
@@ -9,7 +9,10 @@ import type { AgentAddress } from "../rules/types.js";
 import type { Finding } from "./finding.js";
 import { listText, namesText } from "./names.js";
 
-/** Returns why the file does not prove that a signer was still in use; `undefined` if it does. */
+/**
+ * Returns an explanation of why the file does not prove that a signer was still active, or `undefined` if it does prove
+ * that.
+ */
 function doubtText({ state, since = "" }: SignerState, who: string): string | undefined {
   switch (state) {
     case "active":
@@ -25,7 +28,10 @@ function doubtText({ state, since = "" }: SignerState, who: string): string | un
   }
 }
 
-/** Returns nothing for a file without a date, which is not green anyway. */
+/**
+ * Returns the finding on whether the signers were still active. Returns an empty list for a file without a timestamp,
+ * whose verdict cannot be green anyway.
+ */
 export function statesFinding({ states, existedBefore, members }: VerifiedExport): Finding[] {
   if (existedBefore === undefined) return [];
   const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
@@ -37,7 +43,7 @@ export function statesFinding({ states, existedBefore, members }: VerifiedExport
     ];
     return [{ ...asked, support: "full", answer: `Yes, on ${timeText(existedBefore)}, by the server's word`, details }];
   }
-  // The verdict shows the answer without its details, so a retirement is in both.
+  // The verdict box shows a finding's answer without its details, so a retirement is mentioned in both.
   const names = doubted.map(({ agent, state, since = "" }) =>
     state === "retired" ? `${nameOf(agent)} (device retired on ${timeText(since)})` : nameOf(agent),
   );

@@ -1,11 +1,14 @@
-/** Formats a report for a terminal, where only the layout can tell the report's own words from those that it quotes. */
+/** Formats a report for a terminal, where only the layout distinguishes the report's own words from quoted text. */
 import type { ReportedMessage } from "./messages.js";
 import type { Report } from "./report.js";
 
-/** Every line that a member wrote begins with a bar, so that it cannot pose as a line of the report. */
+/** Splits a member's text into lines and prefixes each with a bar, so that it cannot pose as a line of the report. */
 const framed = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${withoutPadding(line)}`);
 
-/** Counts long runs of blanks instead of printing them. A terminal would wrap them into new lines without a bar. */
+/**
+ * Replaces each long run of whitespace with a count. A terminal would otherwise wrap the padded text onto a new line,
+ * without the bar that marks it as quoted.
+ */
 function withoutPadding(line: string): string {
   return line.replaceAll("\t", "    ").replace(/\s{13,}/g, ({ length }) => `⟨${length} spaces⟩`);
 }
@@ -31,9 +34,9 @@ function messageText({
 }
 
 /**
- * Formats a report for a terminal, with every message of a valid file and its notes. Hidden characters are marked.
+ * Formats a report for a terminal, including every message of a valid file and its notes. Hidden characters are marked.
  *
- * The verdict's lines come first. They are repeated at the end, because a long report scrolls them out of view.
+ * The verdict comes first, and is repeated at the end because a long report scrolls it out of view.
  */
 export function reportText(report: Report): string {
   const { verdict, headline, advice, summary, technical, remarks, findings, limits, fingerprint } = report;

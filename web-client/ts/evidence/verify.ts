@@ -1,6 +1,7 @@
 /**
- * Somebody who gets an exported history must be able to check it without trusting its sender: in a browser or in Node, without a
- * deployment, a store or a network. The wasm module verifies each line. This feeds it the file, and collects the result. Start at `verify`.
+ * Verifies an exported history, so that its recipient need not trust the sender. It works in a browser or in Node, and
+ * needs no deployment, store or network. The wasm module verifies each line; this file feeds it the export and collects
+ * the result. Start at `verify`.
  */
 import { invalidOptions } from "../rules/errors.js";
 import type { WasmSource } from "../wasm/source.js";
@@ -33,56 +34,62 @@ import { yieldToPage } from "../time/yield.js";
 export type ExportFile =
   Blob | string | ArrayBuffer | Uint8Array | ReadableStream<Uint8Array> | AsyncIterable<Uint8Array>;
 
-/** How to verify. */
+/** Options for `verify`. */
 export interface VerifyOptions {
-  /** Accepts a file that does not begin with the first post, such as `PostProof.file`. The default is `false`. */
+  /**
+   * Whether to accept a file that does not start with the conversation's first post, such as `PostProof.file`. The
+   * default is `false`.
+   */
   readonly excerpt?: boolean;
-  /** Ends the verification, which then rejects with the signal's reason. */
+  /** Cancels the verification, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
   /** Called periodically with the progress so far. */
   readonly onProgress?: (progress: VerifyProgress) => void;
-  /** Where the wasm module is, as for `Endpoint.open`. In Node it is read from beside this script. */
+  /**
+   * The location of the wasm module, as for `Endpoint.open`. In Node, it is read by default from the folder that
+   * contains this script.
+   */
   readonly wasm?: WasmSource | undefined;
 }
 
 /** The progress of a verification. */
 export interface VerifyProgress {
-  /** Lines verified. */
+  /** The number of lines verified so far. */
   readonly lines: number;
-  /** Posts verified. */
+  /** The number of posts verified so far. */
   readonly posts: number;
-  /** Bytes verified. */
+  /** The number of bytes verified so far. */
   readonly bytes: number;
 }
 
-/** A member's signed word that it had no certified post after `head`. */
+/** A member's signed statement that it had no certified post after `head`. */
 export interface Completeness {
   readonly agent: AgentAddress;
-  /** Whether this member made the file. The others confirmed at its request. */
+  /** Whether this member created the export. The other members confirmed at its request. */
   readonly isExporter: boolean;
-  /** How many posts the member had. Another member may have had fewer than the exporter. */
+  /** The number of certified posts that the member had, which may be fewer than the exporter had. */
   readonly posts: number;
-  /** The record hash of the last of them; `undefined` if there is none. */
+  /** The record hash of the member's last certified post, or `undefined` if it had none. */
   readonly head: string | undefined;
   /**
-   * What the member had beyond `head`. `unfinished` counts its own posts that were not certified.
-   * `staged` means that it had voted for a further record, which others may have certified.
+   * What the member had pending beyond `head`. `unfinished` is the number of its own posts that were not yet certified.
+   * `staged` means that it had voted for one more record, which other members may have certified.
    */
   readonly pending: { readonly unfinished: number; readonly staged: boolean };
-  /** When, by the member's own clock: RFC 3339, in UTC. */
+  /** The time of the statement by the member's own clock, in RFC 3339 format and UTC. */
   readonly time: string;
 }
 
 /**
- * Why a file does not verify.
+ * The reason why an export fails verification.
  *
  * - `malformed`, `older-format`, `newer-format`: a line cannot be read.
- * - `other-registry`: the file does not belong to the given key.
+ * - `other-registry`: the file does not belong to the given Registry key.
  * - `altered`: a hash or a signature does not match.
  * - `out-of-order`: a line was removed, repeated or moved.
- * - `cut`: the file ends within a line, or before the ending that its header promises.
- * - `posts-removed`: a member signed for more posts than the file has.
- * - `foreign-ending`, `foreign-timestamp`: that line is forged, or was made for another file.
+ * - `cut`: the file ends in the middle of a line, or before the ending that its header promises.
+ * - `posts-removed`: a member signed for more posts than the file contains.
+ * - `foreign-ending`, `foreign-timestamp`: the ending or timestamp line is forged, or was created for another file.
  */
 export type ExportProblem =
   | "malformed"
@@ -99,48 +106,59 @@ export type ExportProblem =
 /** The verified contents of a file, up to the first invalid line if there is one. */
 interface Found {
   readonly conversationId: string | undefined;
-  /** The members, whose cards the Registry's key signed. */
+  /** The conversation's members, whose agent cards were signed with the Registry's key. */
   readonly members: readonly Member[];
   /** The posts, with their signers and durability voters. Positions count from the file's first post. */
   readonly posts: readonly HistoryEntry[];
-  /** The first anchor, if the file begins with the first post, and every re-anchor with its voters. */
+  /**
+   * The anchors, each of which ties the conversation to one Router instance: the initial anchor if the file starts with
+   * the first post, and every re-anchor with its voters.
+   */
   readonly anchors: readonly AnchorEntry[];
   /** The record hash of the last post; `undefined` if there is none. */
   readonly head: string | undefined;
 }
 
 /**
- * The result for a valid file. These were verified:
+ * The result of `verify` for a valid file. The following have been verified:
  *
- * - the members' cards, with the Registry's key;
+ * - the members' agent cards, against the Registry's key;
  * - each post's membership, intent, action, record and anchor hashes;
  * - each post's action signatures and durability votes, as many as a conversation of this size requires;
  * - each re-anchor's votes, and that each item follows the previous one.
  *
- * That proves the history up to `head`, if fewer than a third of the members are dishonest. That no later post existed is only the
- * word of the members in `complete`. `checkExport` also looks for the ways in which a valid file can mislead.
+ * This proves the history up to `head`, provided that fewer than a third of the members are dishonest. The claim that
+ * no later post existed rests only on the word of the members in `complete`. `checkExport` also looks for ways in which
+ * a valid file can mislead.
  */
 export interface VerifiedExport extends Found {
   readonly verified: true;
   readonly conversationId: string;
-  /** Whether the file begins with the conversation's first post. Always true unless an excerpt was asked for. */
+  /** Whether the file starts with the conversation's first post. Always `true` unless the `excerpt` option was set. */
   readonly fromFirstPost: boolean;
   /**
-   * Who signed where the history ends, the exporter first. Empty for an excerpt or a bare history. **Anybody can strip a file to a
-   * shorter bare history**, so check this list if the end matters. A device signs only for itself: its user's other
-   * devices have their own conversations.
+   * The members' signed statements of where the history ends, the exporter's first. Empty for an excerpt or a bare
+   * history (an export without a signed ending). **Anyone can cut a file down to a shorter bare history**, so check
+   * this list if completeness matters. A device signs only for itself, and its user's other devices have their own
+   * conversations.
    */
   readonly complete: readonly Completeness[];
-  /** The file existed before this time, by the Registry's clock: RFC 3339, in UTC. `undefined` without a timestamp. */
+  /**
+   * A time before which the file is proven to have existed, by the Registry's clock, in RFC 3339 format and UTC.
+   * `undefined` if the file has no timestamp.
+   */
   readonly existedBefore: string | undefined;
-  /** Each member's state at that time. **Unless it is `active`, a thief may have signed after a retirement.** Empty without a timestamp. */
+  /**
+   * Each member's state at the time `existedBefore`. **Unless a member is `active`, a thief may have signed with its
+   * key after it was retired.** Empty if the file has no timestamp.
+   */
   readonly states: readonly SignerState[];
 }
 
 /** The result for a file with an invalid line. It includes the verified contents before that line. */
 export interface FailedExport extends Found {
   readonly verified: false;
-  /** The number of the invalid line, from 1. */
+  /** The number of the invalid line, starting at 1. */
   readonly line: number;
   readonly problem: ExportProblem;
   /** A human-readable description of the problem. */
@@ -161,10 +179,11 @@ const checkOptions = /* @__PURE__ */ optionCheck<VerifyOptions>({
 const SLICE_MS = 12;
 
 /**
- * Verifies an export with the key of the Registry that issued its members' cards.
+ * Verifies an export with the key of the Registry that issued its members' agent cards.
  *
- * Get the key from a source you trust, not together with the file: a forger could supply both. `Endpoint.registryKey()`
- * returns the key that an agent trusts. If you have only its fingerprint, use `checkExport` from `@conclave/client/verify`.
+ * Obtain the key from a source that you trust, and never together with the file, because a forger could supply both.
+ * `Endpoint.registryKey()` returns the key that an agent trusts. If you have only the key's fingerprint, use
+ * `checkExport` from `@conclave/client/verify`.
  *
  * An invalid file does not throw; the result has `verified: false`.
  *
@@ -180,8 +199,8 @@ const SLICE_MS = 12;
  * else console.error(`line ${result.line}: ${result.reason}`);
  * ```
  *
- * @throws {@link ConclaveError} for invalid arguments or if the module cannot be loaded, the signal's
- * reason, or any error from reading the file.
+ * @throws {@link ConclaveError} for invalid arguments or if the wasm module cannot be loaded, the signal's reason, or
+ *   any error from reading the file.
  */
 export async function verify(
   file: ExportFile,
@@ -218,7 +237,7 @@ export async function verify(
         const refusal = verifier.line(line);
         if (refusal !== undefined) return refuse(refusal);
         found.take(line);
-        // The members are in the second line of a file with a header.
+        // In a file with a header, the second line lists the members, so their users can now be resolved.
         if (progress.lines === 1) await found.nameUsers();
         progress.lines += 1;
         progress.bytes += line.length + 1;
@@ -242,7 +261,7 @@ export async function verify(
   } finally {
     verifier.free();
     // Release a partly read file. Do not wait after an abort, because a pending read may never finish.
-    // Expected: the read error again, which the caller gets from the loop.
+    // Expected: a repeat of the read error that the loop has already thrown to the caller.
     const left = chunks.return?.(undefined)?.catch(() => undefined);
     if (signal?.aborted !== true) await left;
   }
@@ -305,7 +324,10 @@ class Collector {
     this.posts.push(entryOf(item, this.posts.length, this.#members));
   }
 
-  /** Gives each device the user id of the header that its card has the hash of. */
+  /**
+   * Sets the `user` of each device, by matching the user ids in the export's header against the hash in the device's
+   * agent card.
+   */
   async nameUsers(): Promise<void> {
     const named = new Map(this.#members);
     for (const userId of new Set(this.#userIds)) {
@@ -339,7 +361,7 @@ class Collector {
   }
 }
 
-/** The key as canonical JSON. */
+/** Returns the Registry's key as canonical JSON. Throws `invalid-options` if `key` is not a JWK. */
 function keyText(key: Ed25519Jwk): string {
   if (typeof key === "string") {
     throw invalidOptions("a thumbprint verifies no signature: give the Registry's key itself, as a JWK");

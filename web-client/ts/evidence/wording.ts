@@ -1,6 +1,6 @@
 /**
- * The reader of a report knows nothing of Conclave. So this file puts the result of an export's verification into everyday English, in
- * which the Registry is "the server" and a post is a "message". Start at `explainExport`.
+ * Explains the result of verifying an export in everyday English, for a reader who knows nothing about Conclave. In
+ * this wording, the Registry is "the server" and a post is a "message". Start at `explainExport`.
  */
 import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify.js";
 import { isTidied } from "../rules/display/display.js";
@@ -15,34 +15,42 @@ import { namesText } from "./names.js";
 import type { Repair } from "./restore.js";
 import { severityOf } from "./severity.js";
 
-/** A result in plain English. The wording may change between releases. */
+/** The result of checking an export, in plain English. The wording may change between releases. */
 export interface Explanation {
   /** What the file proves, or why it is not valid. Show it in the verdict's colour, together with `advice`. */
   readonly headline: string;
   /** One or two lines that say whether the file is complete, and what to do or read before relying on it. */
   readonly advice: readonly string[];
-  /** The explanation, to show below those lines. */
+  /** A longer explanation, to show below `headline` and `advice`. */
   readonly summary: string;
-  /** The invalid line and the verifier's reason. It can quote the file, so keep it apart from the summary. */
+  /**
+   * The number of the invalid line and the verifier's reason for rejecting it. This can quote the file, so display it
+   * separately from the summary.
+   */
   readonly technical?: string;
-  /** Sentences that qualify the summary without weakening the verdict, such as damage that was undone. */
+  /**
+   * Sentences that qualify the summary without weakening the verdict, such as a remark that harmless damage was
+   * repaired.
+   */
   readonly remarks: readonly string[];
-  /** The verified posts. If the check failed, those before the problem. */
+  /** The verified posts. If the check failed, only the posts before the invalid line. */
   readonly messages: readonly ReportedMessage[];
-  /** The files that the posts name. Empty if the check failed. */
+  /** The files attached to the posts. Empty if the check failed. */
   readonly files: readonly ReportedFile[];
-  /** The gravest first. Empty if the check failed. */
+  /** The answers to the report's questions about the file, most serious first. Empty if the check failed. */
   readonly findings: readonly Finding[];
   /** What even a valid file does not prove. Empty if the check failed. */
   readonly limits: readonly string[];
 }
 
-/** A verifier's reason can quote the file, so it is shortened to this many characters. */
+/**
+ * The length to which the verifier's reason for rejecting a line is truncated, because the reason can quote the file.
+ */
 const REASON_LENGTH_MAX = 160;
 
 const REJECTION = "Do not rely on this file. Ask the sender for the original, or another member for their export.";
 
-/** The default advice is `REJECTION`. */
+/** The headline, summary and advice for each verification problem. The advice defaults to `REJECTION`. */
 const PROBLEMS: Record<ExportProblem, readonly [headline: string, summary: string, advice?: string]> = {
   malformed: [
     "This file cannot be read as a conversation",
@@ -106,7 +114,7 @@ function repairRemarks(repairs: Iterable<Repair>): string[] {
   return undone === "" ? [] : [`Harmless damage was undone first (${undone}), and the restored file was checked.`];
 }
 
-/** The last sentence of a valid file's summary. */
+/** Returns the last sentence of a valid file's summary. */
 const trustText = (isKeyTrusted: boolean): string =>
   isKeyTrusted
     ? "The file comes from the server that you expected."
@@ -127,7 +135,7 @@ function technicalText(line: number, reason: string): string {
   return `Line ${line}: ${reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, "?")}`;
 }
 
-/** The parts of an explanation that only a checked file has. */
+/** Empty values for the fields of an `Explanation` that are filled in only once a file has been verified. */
 const UNCHECKED = { remarks: [], messages: [], files: [], findings: [], limits: [] };
 
 /** Explains why a file is not valid. */

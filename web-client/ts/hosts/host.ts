@@ -1,19 +1,22 @@
 /**
- * An endpoint runs in browsers, in Node and in Durable Objects, which each store data and take locks in their own way. A *host* hides
- * those differences, and this is its interface. `browser/browser.ts` implements it with IndexedDB and Web Locks, and `node/host.ts` with
- * SQLite files and local sockets. See `docs/decisions/0031-store-in-a-file.md`.
+ * The interface of a *host*, which hides how a platform stores data and takes locks, so that the same endpoint runs in
+ * browsers, Node and Durable Objects. `browser/browser.ts` implements it with IndexedDB and Web Locks, and
+ * `node/host.ts` with SQLite files and local sockets. See `docs/decisions/0031-store-in-a-file.md`.
  */
 import type { ConclaveError } from "../rules/errors.js";
 import type { StorageUseEvent } from "../rules/events.js";
 
-/** A row's key. Numbers sort before strings, and a prefix before a longer key. */
+/**
+ * A row's key, compared element by element. Numbers sort before strings, and a key sorts before any longer key that it
+ * is a prefix of.
+ */
 export type Key = readonly (string | number)[];
 
 export type TableRow = readonly [key: Key, value: unknown];
 
 /**
- * A read of at most `limit` rows, in key order: the one `at` a key, those `below` a prefix, or those `after` a key. The last kind
- * stops before the key `end`, if there is one.
+ * A query for up to `limit` rows of a table, in key order. `at` reads the row with exactly that key, `below` the rows
+ * whose keys have it as a prefix, and `after` the rows that follow it, up to but excluding `end` if given.
  */
 export type Lookup = readonly [
   table: string,
@@ -23,109 +26,162 @@ export type Lookup = readonly [
   end?: Key | undefined,
 ];
 
-/** Stores a value; a file takes only bytes. Without a value it deletes the row, and without a key all rows. */
+/**
+ * One write to a table. It stores `value` under `key`, deletes the row if `value` is omitted, or clears the table if
+ * `key` is omitted. File-backed databases accept only bytes as values.
+ */
 export type Change = readonly [table: string, key?: Key, value?: unknown];
 
-/** Gets the rows of each lookup and returns what to write. `undefined` cancels the transaction. */
+/**
+ * A transaction callback that receives the rows found by each lookup and returns the changes to write, or `undefined`
+ * to abort the transaction.
+ */
 export type Decide = (answers: readonly (readonly TableRow[])[]) => readonly Change[] | undefined;
 
-/** An open database of ordered tables. `src/store/connection.rs` is its user. Every failure is a `ConclaveError`. */
+/**
+ * An open database of ordered key-value tables, as used by `src/store/connection.rs`. Every failure is a
+ * `ConclaveError`.
+ */
 export interface Database {
-  /** Counts the upgrades. The layout of the rows is recorded in a row. */
+  /**
+   * A counter that increases with each upgrade of the database. It does not identify the row format, which is recorded
+   * in a row of its own.
+   */
   readonly version: number;
   readonly tables: readonly string[];
-  /** Called if something else closes the database. */
+  /** Called if the database is closed by anything other than `close`. */
   onLost?: (reason: string) => void;
-  /** Reads, decides and writes in one transaction. The changes are on disk when it resolves. */
+  /**
+   * Runs `lookups`, passes the results to `decide` and writes the changes that it returns, all in one transaction.
+   * Resolves once the changes are on disk.
+   */
   transact(isWrite: boolean, tables: readonly string[], lookups: readonly Lookup[], decide: Decide): Promise<void>;
-  /** Reads without waiting. An endpoint on a database that can do so loads its conversations on demand. */
+  /** Runs `lookups` synchronously. If a database supports this, its endpoint loads conversations on demand. */
   readNow?(lookups: readonly Lookup[]): readonly (readonly TableRow[])[];
-  /** A running transaction finishes. One that still waits for its turn fails with `closed`. */
+  /** Closes the database. A running transaction is allowed to finish, but queued transactions fail with `closed`. */
   close(): void;
 }
 
 export interface Databases {
-  /** Opens a database. Resolves with `undefined`, and creates nothing, if there is none. */
+  /** Opens an existing database. If it does not exist, resolves with `undefined` without creating it. */
   existing(name: string): Promise<Database | undefined>;
-  /** Creates or upgrades a database, adds the missing tables and writes, all in one transaction. */
+  /**
+   * Creates or upgrades a database, adds any missing tables and writes the changes that `decide` returns, all in one
+   * transaction.
+   */
   upgrade(name: string, version: number, tables: readonly string[], decide: Decide): Promise<Database | undefined>;
 }
 
-/** Carries messages between the users of a store. A sender does not get its own messages. */
+/**
+ * A message channel between the tabs, workers or processes that share a store. Senders do not receive their own
+ * messages.
+ */
 export interface Channel {
   postMessage(message: object): void;
   close(): void;
 }
 
 /**
- * Connects one user of a store to the others. A user is called a *tab*, also if it is a worker or a process. The tab that holds the store's
- * lock is the *owner*: it runs the agent, and the other tabs send it their calls.
+ * Connects one client of a store to the store's other clients. Each client is called a *tab*, even if it is a worker or
+ * a process. The tab that holds the store's lock is the *store owner*: it runs the agent, and the other tabs forward
+ * their calls to it.
  */
 export interface Peers {
-  /** Opens the channel between a tab and the owner. Without a tab, opens the channel of the whole store. */
+  /**
+   * Opens the channel between `tab` and the store owner, or the store-wide broadcast channel if `tab` is `undefined`.
+   */
   channel(tab: string | undefined, onMessage: (message: unknown) => void): Channel;
-  /** Waits for the store's lock and returns its release function. Calls `onCutOff` if messages may have been lost meanwhile. */
+  /**
+   * Waits for the store's lock and resolves with a function that releases it. Calls `onCutOff` whenever messages may
+   * have been lost during the wait.
+   */
   own(signal: AbortSignal, onCutOff: () => void): Promise<() => void>;
   /**
-   * Calls `callback` until the signal aborts, whenever this context's databases of the store fail in a way that a new connection may
-   * mend. It runs before the failure is reported. If it returns true, all those connections are closed at once.
+   * Calls `callback` whenever one of this page's or worker's connections to the store's databases fails in a way that
+   * reconnecting might fix, until `signal` aborts. The callback runs before the failure is reported. If it returns
+   * true, all of those connections are closed immediately.
    */
   onFault?(signal: AbortSignal, callback: (reason: string) => boolean): void;
   /** Marks this tab as alive until the returned function is called, or until the tab dies. */
   enter(tab: string, signal: AbortSignal): Promise<() => void>;
-  /** Tells the owner when a tab is no longer alive, unless the signal aborts first. */
+  /** Calls `callback` when `tab` has left or died, unless `signal` aborts first. Used by the store owner. */
   onLeft(tab: string, signal: AbortSignal, callback: () => void): void;
-  /** Resolves when every tab that has already died has been detected. */
+  /** Resolves once the death of every tab that has already died has been detected. */
   flush(): Promise<unknown>;
 }
 
-/** Keeps stores, and connects their users. A caller can pass its own; see `HOST` in `select.ts`. */
+/**
+ * A platform's provider of storage, locks and channels for stores. A caller can supply its own; see `HOST` in
+ * `select.ts`.
+ */
 export interface Host extends Databases {
   /**
-   * Present if its databases have `readNow`, so that conversations are loaded on demand. `onError` learns of each conversation that is
-   * quarantined because it is damaged, and of the limit on subscriptions.
+   * Present if the host's databases implement `readNow`, in which case conversations are loaded on demand. `onError` is
+   * called when a damaged conversation is quarantined, and when the limit on push subscriptions is reached.
    */
   readonly lazy?: { onError(error: ConclaveError): void };
-  /** In place of the default quota, the small JSON values that an app keeps in the store may grow until the whole store has `bytesMax`. */
+  /**
+   * Overrides the default quota for the small JSON values that an app keeps in the store: they may grow until the whole
+   * store, as measured by `storeBytes`, reaches `bytesMax`.
+   */
   readonly valuesQuota?: { readonly bytesMax: number; readonly storeBytes: () => number };
-  /** Where a store is, in words for an error message. */
+  /** Describes a store's location, for use in an error message. */
   describe?(store: string): string;
-  /** The absolute path of a store that is a file. */
+  /** Returns the absolute path of a file-backed store. */
   pathOf?(store: string): string;
-  /** Set if the host has little memory. It then transfers one file at a time, of at most this many bytes. */
+  /**
+   * The maximum size of a file transfer, set only on hosts with little memory. Such hosts also transfer only one file
+   * at a time.
+   */
   readonly fileBytesMax?: number;
   peers(store: string): Peers;
-  /** Runs an action with the store's lock held. Throws `store-locked` if another tab still holds it after `waitMs`, by default 0. */
+  /**
+   * Runs `action` while holding the store's lock. Throws `store-locked` if another tab still holds the lock after
+   * `waitMs` (0 by default).
+   */
   withLock<T>(store: string, action: () => Promise<T>, waitMs?: number): Promise<T>;
-  /** Encrypts the seed of the agent's key for this store, if the host can. */
+  /** Returns the vault that encrypts the seed of the agent's key in this store, on hosts that support encrypting it. */
   vault(store: string): SeedVault;
   /** Deletes a database, if it exists. */
   remove(name: string): Promise<void>;
   usage(store: string): Promise<Pick<StorageUseEvent, "persisted" | "usage" | "quota">>;
 }
 
-/** The host of a whole page or process. It has many stores, and finds an agent's by its name. */
+/**
+ * The host shared by a whole page or process. It manages many stores, and can find an agent's store from the agent's
+ * name.
+ */
 export interface PlatformHost extends Host {
-  /** @throws {@link ConclaveError} if the platform lacks a feature. */
+  /**
+   * Checks that the platform has the features that this host needs.
+   *
+   * @throws {@link ConclaveError} if a feature is missing.
+   */
   require(): void;
-  /** The store that the option `storageName` selects. */
+  /** Returns the store selected by the `storageName` option. */
   namedStore(storageName: string): string;
-  /** The default store of an agent at the deployment with this identifier. */
+  /** Returns the default store of the agent `name` on the deployment identified by `identifier`. */
   defaultStore(identifier: string, url: string, name: string): Promise<string>;
   /**
-   * A default store that can be created before the identifier is known, if the host has no agent of this name at any
-   * deployment. `defaultStore` finds it by the identifier that is later remembered under the store's name.
+   * Returns a default store that can be created before the deployment's identifier is known, or `undefined` unless the
+   * host is known to have no agent with this name on any deployment. The identifier is later remembered under the
+   * store's name, which is how `defaultStore` finds the store again.
    */
   firstStore?(url: string, name: string): Promise<string | undefined>;
-  /** The identifier of the deployment that last answered at `url`, to find a store offline. */
+  /**
+   * Returns the identifier of the deployment that last responded at `url`, so that a store can be found while offline.
+   */
   recallIdentifier(url: string): Promise<string | undefined>;
-  /** If this fails, the agent cannot be opened offline next time. */
+  /**
+   * Persists the identifier of the deployment at `url` for `recallIdentifier`. If this fails, the agent cannot be
+   * opened offline next time.
+   */
   rememberIdentifier(url: string, identifier: string): Promise<void>;
 }
 
 /** A host whose stores are files. */
 export interface FileHost extends PlatformHost {
-  /** The store that the option `store` selects. */
+  /** Returns the store for a path given in the `store` option. */
   storeAt(path: string | URL): string;
   isFile(name: string): boolean;
   /** The host that `store: ":memory:"` selects. */
@@ -134,17 +190,17 @@ export interface FileHost extends PlatformHost {
 }
 
 /**
- * Converts a seed to the form in which one store keeps it. Both forms are base64url. A host that protects the whole store in
- * another way may return both unchanged. The caller must hold the store's lock.
+ * Converts the seed of an agent's key to and from the form in which a store keeps it. Both forms are base64url. A host
+ * that protects the whole store by other means may leave the seed unchanged. The caller must hold the store's lock.
  */
 export interface SeedVault {
-  /** Returns the form to store. Everything that `unwrap` needs is durable by then. */
+  /** Returns the seed in the form to be stored. Everything that `unwrap` needs is durable by the time this resolves. */
   wrap(seed: string): Promise<string>;
-  /** Returns the seed, or `undefined` if its wrapping key is gone. */
+  /** Recovers the seed from its stored form, or returns `undefined` if the wrapping key has been lost. */
   unwrap(stored: string): Promise<string | undefined>;
   /** Deletes the wrapping key. */
   destroy(): Promise<void>;
 }
 
-/** The most tabs one owner serves. */
+/** The maximum number of tabs that one store owner serves. */
 export const TABS_MAX = 256;

@@ -1,4 +1,4 @@
-/** Every platform refuses a store that is in use with the same code. */
+/** The `store-locked` error, shared so that every platform reports a store that is in use in the same way. */
 import { ConclaveError } from "../rules/errors.js";
 
 /** Creates the error for a store that another page, worker or process has locked. */

@@ -1,6 +1,6 @@
 /**
- * A `Lookup`, one read of a database, is an array, because the wasm module makes lookups too. An array is hard to read, so these functions
- * name its kinds and parts for TypeScript's callers.
+ * Named constructors for `Lookup`, a single database query. A lookup is a tuple because the wasm module builds them
+ * too, but tuples are hard to read in TypeScript code.
  */
 import type { Key, Lookup } from "./host.js";
 
@@ -8,7 +8,7 @@ export const rowAt = (table: string, key: Key): Lookup => [table, "at", key, 1];
 
 export const rowsWithPrefix = (table: string, prefix: Key, limit: number): Lookup => [table, "below", prefix, limit];
 
-/** Neither the row at `key` nor that at `end` is read. */
+/** Returns a lookup for up to `limit` rows between `key` and `end`, both exclusive. */
 export const rowsAfter = (table: string, key: Key, limit: number, end?: Key): Lookup => [
   table,
   "after",

@@ -1,14 +1,17 @@
 /**
- * An endpoint that is open for reading only must not change its store, but its engine still writes. So it runs on a copy in this
- * database, which keeps sorted arrays in memory.
+ * An in-memory database backed by sorted arrays. A read-only endpoint must not modify its store, but its engine still
+ * writes, so it runs on an in-memory copy.
  */
 import type { Change, Database, Decide, Key, Lookup, TableRow } from "./host.js";
 import { rowsWithPrefix } from "./lookups.js";
 
-/** The highest limit that IndexedDB takes. */
+/** The largest row limit that IndexedDB accepts. */
 const ALL_ROWS = 2 ** 32 - 1;
 
-/** Numbers sort before strings, and a prefix before a longer key. */
+/**
+ * Compares two keys element by element. Numbers sort before strings, and a key sorts before any longer key that it is a
+ * prefix of.
+ */
 function compareKeys(one: Key, other: Key): number {
   for (const [index, part] of one.entries()) {
     const theirs = other[index];
@@ -19,7 +22,9 @@ function compareKeys(one: Key, other: Key): number {
   return one.length - other.length;
 }
 
-/** A binary search for the first row whose key is not below `key`, and whether that row has the key. */
+/**
+ * Binary-searches for the first row whose key is at least `key`. Returns its index and whether it is an exact match.
+ */
 function search(rows: readonly TableRow[], key: Key): [index: number, isFound: boolean] {
   let low = 0;
   let high = rows.length;
@@ -37,14 +42,17 @@ export class MemoryDatabase implements Database {
   #version = 0;
   readonly #tables = new Map<string, TableRow[]>();
 
-  /** Copies every row in one transaction. So the copy is consistent, even while an endpoint writes to the original. */
+  /**
+   * Copies `original` into memory. All rows are read in one transaction, so the copy is consistent even if an endpoint
+   * is writing to the original.
+   */
   static async copyOf(original: Database): Promise<MemoryDatabase> {
     const copy = new MemoryDatabase();
     const { tables } = original;
     copy.#version = original.version;
     const lookups = tables.map((table) => rowsWithPrefix(table, [], ALL_ROWS));
     await original.transact(false, tables, lookups, (found) => {
-      // Hosts agree only on the order of ASCII.
+      // Sort the rows again, because hosts are only guaranteed to order ASCII keys identically.
       const sorted = found.map((rows) => [...rows].sort(([one], [other]) => compareKeys(one, other)));
       for (const [index, table] of tables.entries()) copy.#tables.set(table, sorted[index] ?? []);
       return undefined;
@@ -60,7 +68,7 @@ export class MemoryDatabase implements Database {
     return [...this.#tables.keys()];
   }
 
-  /** See `Databases.upgrade`. */
+  /** Sets the version, adds any missing tables and applies `changes`. See `Databases.upgrade`. */
   upgrade(version: number, tables: readonly string[], changes: readonly Change[]): this {
     this.#version = version;
     for (const table of tables) this.#tables.set(table, this.#rowsOf(table));
@@ -94,7 +102,7 @@ export class MemoryDatabase implements Database {
     const rows = this.#rowsOf(table);
     if (key === undefined) return void rows.splice(0);
     const [index, isFound] = search(rows, key);
-    // The bytes may be in the wasm module's memory, which it reuses.
+    // Copy the bytes, because they may be a view into wasm memory that the module reuses.
     const added: TableRow[] = value === undefined ? [] : [[key, (value as Uint8Array).slice()]];
     rows.splice(index, isFound ? 1 : 0, ...added);
   }

@@ -1,12 +1,12 @@
 /**
- * Some stores are never shared, such as a Durable Object's. Their endpoint still runs the code by which browser tabs choose the one that
- * runs the agent. With these peers, it wins at once.
+ * A no-op `Peers` for stores that are never shared, such as a Durable Object's. Their endpoint still runs the election
+ * in which browser tabs choose which of them runs the agent, and wins it immediately.
  */
 import type { Peers } from "./host.js";
 
 const nothing = (): void => undefined;
 
-/** The peers of a store that only one endpoint can reach. Its lock is always free. */
+/** The `Peers` implementation for a store that only one endpoint can access. Its lock is always available. */
 export const NO_PEERS: Peers = {
   channel: () => ({ postMessage: nothing, close: nothing }),
   own: async () => nothing,

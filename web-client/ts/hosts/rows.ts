@@ -1,4 +1,7 @@
-/** Some rows are needed before the wasm module is loaded, or only by TypeScript. These functions read and write them directly. */
+/**
+ * Helpers that read and write database rows directly, for rows that are needed before the wasm module has loaded or
+ * that only TypeScript code uses.
+ */
 import type { Database, Databases, Decide, Key, Lookup, TableRow } from "./host.js";
 import { rowAt } from "./lookups.js";
 
@@ -8,7 +11,10 @@ export async function readRows(database: Database, lookup: Lookup): Promise<read
   return rows;
 }
 
-/** Runs `use` while a database is open. Returns `undefined` if the database does not exist. */
+/**
+ * Runs `use` on the database once it has opened, and closes the database afterwards. Returns `undefined` if the
+ * database does not exist.
+ */
 export async function withDatabase<T>(
   opening: Promise<Database | undefined>,
   use: (database: Database) => Promise<T>,
@@ -17,7 +23,7 @@ export async function withDatabase<T>(
   return database && use(database).finally(() => database.close());
 }
 
-/** One row in a database of one table. The first write creates the database. */
+/** Returns accessors for one row of a single-table database. The first write creates the database. */
 export function singleRow(databases: Databases, name: string, table: string, key: Key) {
   const change = (lookups: readonly Lookup[], decide: Decide) =>
     withDatabase(
@@ -28,7 +34,7 @@ export function singleRow(databases: Databases, name: string, table: string, key
     read: () =>
       withDatabase(databases.existing(name), async (database) => (await readRows(database, rowAt(table, key)))[0]?.[1]),
     write: (value: unknown) => change([], () => [[table, key, value]]),
-    /** Keeps a value that is already there. */
+    /** Writes `value` only if the row does not already have one. */
     writeFirst: (value: unknown) =>
       change([rowAt(table, key)], ([found]) => (found?.[0]?.[1] ? [] : [[table, key, value]])),
   };

@@ -1,6 +1,6 @@
 /**
- * The same code opens a store in a browser, in a file, in memory and in a Durable Object. Each has its own *host*, which provides the
- * databases and locks. This chooses the host for a store.
+ * Selects the *host* (the provider of databases and locks) for a store. The same code opens stores in a browser, in a
+ * file, in memory and in a Durable Object, each of which has its own host.
  */
 import { checkWellFormed } from "../rules/util/unicode.js";
 import { invalidOptions } from "../rules/errors.js";
@@ -9,29 +9,36 @@ import { browser } from "./browser/browser.js";
 import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
 
 /**
- * The key of an option that passes a {@link Host}, such as a Durable Object's. That host has one store, {@link PASSED_STORE}. An endpoint
- * on such a *passed host* shares nothing with other endpoints but the compiled module.
+ * The key of the option through which a caller supplies its own {@link Host}, such as a Durable Object's. Such a
+ * *passed host* has a single store, {@link PASSED_STORE}, and its endpoint shares nothing with other endpoints except
+ * the compiled wasm module.
  */
 export const HOST = Symbol("host");
 
 export const PASSED_STORE = "agent";
 
-/** The host of Node, Bun and Deno; `undefined` elsewhere. It is a constant of the process, and a passed host never reads it. */
+/**
+ * The file-based host in Node, Bun and Deno, or `undefined` elsewhere. It is set once per process, and is never read
+ * for a caller-supplied host.
+ */
 let files: FileHost | undefined;
 
-/** Called by the package's entry for Node, Bun and Deno. */
+/** Registers the host for file-backed stores. Called by the package's entry point for Node, Bun and Deno. */
 export function enableFiles(host: FileHost): void {
   files = host;
 }
 
-/** Whether this is the host of the page or process, and not a passed one. */
+/** Returns whether `host` is the page's or process's built-in host, rather than one supplied by the caller. */
 export const isPlatform = (host: Host): host is PlatformHost => "defaultStore" in host;
 
-/** The platform's host that has the store or database with this name. */
+/** Returns the built-in host responsible for the store or database called `name`. */
 export const hostOf = (name: string): Host =>
   files?.isFile(name) === true ? files : files?.isInMemory(name) === true ? files.memory : browser;
 
-/** The databases of all the platform's hosts, for the wasm instance that they share. */
+/**
+ * A `Databases` that dispatches by database name to the right built-in host, for use by the wasm instance that those
+ * hosts share.
+ */
 export const databases: Databases = {
   existing: (name) => hostOf(name).existing(name),
   upgrade: (name, ...rest) => hostOf(name).upgrade(name, ...rest),
@@ -41,9 +48,9 @@ const namedOn = (host: PlatformHost, storageName: unknown): [Host, string] | [Pl
   typeof storageName === "string" ? [host, host.namedStore(storageName)] : [host, undefined];
 
 /**
- * Returns the host that the options select, and the store if they name one.
+ * Returns the host that the options select, together with the store if the options specify one.
  *
- * @throws `invalid-options`, or if no agent can be stored here.
+ * @throws `invalid-options`, or another error if the platform cannot store agents.
  */
 export function selectHost({
   store,
@@ -61,11 +68,12 @@ export function selectHost({
     if ((store ?? storageName) === undefined) return [passed, PASSED_STORE];
     throw invalidOptions("there is only one store here: leave out `store` and `storageName`");
   }
-  // A file's name has U+FFFD for every lone surrogate. An app may make the name from a user id, so two users would share a store.
+  // Reject lone surrogates, which all become U+FFFD in a file name. An app may derive the name from a user id, so two
+  // users could end up sharing a store.
   for (const [option, value] of Object.entries({ store, storageName, name }))
     if (typeof value === "string") checkWellFormed(value, `\`${option}\``);
   if (store === undefined) {
-    // An Electron window has both. Its pages keep using IndexedDB.
+    // An Electron window has both files and IndexedDB. Pages keep using IndexedDB there.
     const host = files === undefined || ("document" in globalThis && "indexedDB" in globalThis) ? browser : files;
     host.require();
     return namedOn(host, storageName);

@@ -1,8 +1,10 @@
 /**
- * SQLite must order a table's rows as IndexedDB does, but it has no keys that are arrays. This encodes keys as bytes that sort like
- * the keys. A number is `01` and 8 bytes, big-endian. A string is `02`, its UTF-8 and `00`.
+ * An order-preserving encoding of array keys as bytes, so that SQLite, which has no array keys, sorts rows the way
+ * IndexedDB does. A number is encoded as `01` followed by 8 big-endian bytes, and a string as `02`, its UTF-8 bytes and
+ * `00`.
  *
- * One difference remains: UTF-8 sorts the characters above U+FFFF after U+E000 to U+FFFF, and IndexedDB sorts them before.
+ * One difference remains: UTF-8 sorts characters above U+FFFF after the range U+E000 to U+FFFF, whereas IndexedDB sorts
+ * them before it.
  */
 import { ConclaveError } from "../rules/errors.js";
 import { isBytes } from "../rules/util/kinds.js";
@@ -13,14 +15,14 @@ const NUMBER = 1;
 const NUMBER_BYTES = 8;
 const STRING = 2;
 
-/** Sorts after the first byte of every part. */
+/** A byte that sorts after the type tag of any key element. */
 const BEYOND = 0xff;
 
-/** One UTF-16 unit takes at most this many bytes of UTF-8. */
+/** The maximum number of UTF-8 bytes per UTF-16 code unit. */
 const UNIT_BYTES_MAX = 3;
 
 const encoder = new TextEncoder();
-/** Keeps a leading U+FEFF. */
+/** A UTF-8 decoder that preserves a leading U+FEFF (byte order mark). */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function encodeKey(key: Key): Uint8Array {
@@ -45,10 +47,14 @@ export function encodeKey(key: Key): Uint8Array {
   return bytes.subarray(0, end);
 }
 
-/** An upper bound for all keys that begin with these parts. */
+/** Returns an upper bound for the encodings of all keys that start with `prefix`. */
 export const beyond = (prefix: Key): Uint8Array => Uint8Array.of(...encodeKey(prefix), BEYOND);
 
-/** @throws {@link ConclaveError} `corrupt` */
+/**
+ * Decodes a key produced by `encodeKey`.
+ *
+ * @throws {@link ConclaveError} `corrupt`
+ */
 export function decodeKey(bytes: unknown): Key {
   if (!isBytes(bytes)) throw new ConclaveError("corrupt", "a stored key is not a blob");
   const parts: (string | number)[] = [];

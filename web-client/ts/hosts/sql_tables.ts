@@ -1,17 +1,20 @@
 /**
- * A store in a file and one in a Durable Object both keep their tables in SQLite. This is the SQL that they share, to read and write rows
- * in key order. Each table has the columns `key` and `value`.
+ * The SQL for reading and writing rows in key order, shared by file-backed stores and Durable Object stores, which both
+ * use SQLite. Each table has a `key` and a `value` column.
  */
 import type { Change, Lookup, TableRow } from "./host.js";
 import { beyond, decodeKey, encodeKey } from "./sql_keys.js";
 
-/** Runs one statement and returns its rows. A blob is a `Uint8Array`. */
+/** A function that runs one SQL statement and returns its rows, with blobs as `Uint8Array`s. */
 export type RunSql = (statement: string, ...values: (Uint8Array | number)[]) => readonly Record<string, unknown>[];
 
-/** Quotes a table's name. It is untrusted: when an agent moves here from another device, the names come from a file. */
+/**
+ * Quotes a table name for use in SQL. Table names are untrusted, because they come from a file when an agent is moved
+ * here from another device.
+ */
 export const sqlName = (table: string): string => `"${table.replaceAll('"', '""')}"`;
 
-/** The statement that creates a missing table. */
+/** Returns the SQL statement that creates `table` if it does not exist. */
 export const createTable = (table: string): string =>
   `CREATE TABLE IF NOT EXISTS ${sqlName(table)} (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL)`;
 
@@ -20,7 +23,7 @@ export function readTable(run: RunSql, [table, kind, key, limit, before]: Lookup
     return run(`SELECT value FROM ${sqlName(table)} WHERE key = ?`, encodeKey(key)).map(({ value }) => [key, value]);
   const comparison = kind === "below" ? ">=" : ">";
   const end = kind === "below" ? beyond(key) : before ? encodeKey(before) : beyond([]);
-  // Some runtimes bind an empty blob as NULL.
+  // `ifnull` is needed because some runtimes bind an empty blob as NULL.
   const range = `SELECT key, value FROM ${sqlName(table)} WHERE key ${comparison} ifnull(?, x'') AND key < ? ORDER BY key LIMIT ?`;
   return run(range, encodeKey(key), end, limit).map((row) => [decodeKey(row["key"]), row["value"]]);
 }

@@ -1,6 +1,6 @@
 /**
- * The wasm module has no storage of its own. This loads it and gives it the databases of a *host*, the platform's storage. It is apart from
- * `wasm/core.ts`, so that `verify`, which needs no store, loads no host.
+ * Loads the wasm module, which has no storage of its own, and connects it to the databases of a *host* (the platform's
+ * storage). This is separate from `wasm/core.ts` so that `verify`, which needs no store, does not load any host.
  */
 import { type Core, loadCore, startCore } from "../wasm/core.js";
 import type { WasmSource } from "../wasm/source.js";
@@ -8,8 +8,10 @@ import type { Host } from "./host.js";
 import { databases, isPlatform } from "./select.js";
 
 /**
- * Loads the wasm module for a function that opens a store. A host that the caller passes, a Durable Object's, gets a new instance each
- * time: an object that is reset stops in the middle of a call, and a shared instance would then hang for all its neighbours.
+ * Loads the wasm module and connects it to the databases of `host`, ready to open a store.
+ *
+ * A caller-supplied host (a Durable Object's) gets a new wasm instance each time. A Durable Object can be reset in the
+ * middle of a call, which would leave a shared instance hanging for all the other objects that use it.
  */
 export async function loadStoreCore(host: Host, wasm: WasmSource | undefined): Promise<Core> {
   const isShared = isPlatform(host);

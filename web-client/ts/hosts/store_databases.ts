@@ -1,7 +1,10 @@
-/** A store is several databases, and code that deletes it must miss none. */
+/** Lists the databases that make up a store, so that code that deletes a store misses none of them. */
 
-/** The databases that belong to a store, in the order in which they are deleted: its file cache, itself, and its backup. */
+/**
+ * Returns the names of a store's databases in the order in which they are deleted: the file cache, the store itself,
+ * and its backup.
+ */
 export const storeDatabases = (store: string): string[] => [cacheDatabase(store), store, `${store} backup`];
 
-/** The name of the database of a store's files. */
+/** Returns the name of the database that holds a store's file cache. */
 export const cacheDatabase = (store: string): string => `${store} files`;

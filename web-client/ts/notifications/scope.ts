@@ -1,6 +1,6 @@
 /**
- * A push shows nothing while the app is visible, and a click should focus the app's window. This file finds such a window, and gives typed
- * access to the service worker's global scope.
+ * Gives typed access to the service worker's global scope, and finds the windows in which the app is open. A push shows
+ * no notification while such a window is visible, and clicking a notification should focus one.
  */
 import { sleep } from "../time/timer.js";
 import { IS_APP_OPEN } from "../rules/push.js";
@@ -12,7 +12,10 @@ interface WindowClient {
   postMessage(message: unknown, transfer: MessagePort[]): void;
 }
 
-/** TypeScript has these types in a library that excludes a page's. */
+/**
+ * The service worker's global scope. It is typed by hand because TypeScript's library for workers cannot be combined
+ * with its DOM library.
+ */
 export const scope = globalThis as unknown as {
   readonly registration: ServiceWorkerRegistration;
   readonly clients: {
@@ -22,13 +25,13 @@ export const scope = globalThis as unknown as {
   addEventListener<Event>(type: string, listener: (event: Event) => unknown): void;
 };
 
-/** All windows of the origin. The one that had the focus last comes first. */
+/** Returns all of the origin's windows, most recently focused first. */
 export const windows = (): Promise<WindowClient[]> =>
   scope.clients.matchAll({ type: "window", includeUncontrolled: true });
 
 /**
- * Returns the first of these windows that has the notified agent open, and says so within `waitMs`. An address cannot tell: the app
- * may be at any path, and its origin may also have a blog or a login page.
+ * Returns the first window in `among` that confirms within `waitMs` that it has the notified agent open. URLs are not
+ * enough to decide this, because the app may be at any path and its origin may also serve a blog or a login page.
  */
 export async function firstWithApp(among: readonly WindowClient[], waitMs: number): Promise<WindowClient | undefined> {
   const done = new AbortController();

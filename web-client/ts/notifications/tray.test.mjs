@@ -1,4 +1,4 @@
-// Tests the notifications of a push against a model of a service worker's scope.
+// Tests the notifications shown for a push, against a mock of the service worker's global scope.
 
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
@@ -7,7 +7,7 @@ import { Tray } from "./tray.ts";
 const HOME = "https://app.example/chat/";
 const ALICE = "#conversation=agent%3Aalice";
 
-/** The notifications by tag, the pages that were opened, and the uncaught errors. */
+/** The visible notifications by tag, the URLs that were opened, and the names of the errors reported as uncaught. */
 let showing, opened, reported;
 
 beforeEach(() => {
@@ -55,7 +55,7 @@ test("the app can choose a post's page, but none of another site, and its own fr
   assert.deepEqual([opened, reported], [[`${HOME}deals/7`, `${HOME}#/inbox`], ["TypeError"]]);
 });
 
-/** Gives the browser these windows, and returns the paths of those that get the focus. */
+/** Mocks the browser's open windows. Returns an array that collects the paths of the windows that are focused. */
 function withWindows(...windows) {
   const focused = [];
   clients.matchAll = async () =>

@@ -1,9 +1,9 @@
 /**
- * Each browser has its own rules for notifications. This class manages the system's tray during one push, and has all the workarounds.
- * Start at `Tray.open`.
+ * Manages the system's notification tray while one push is being handled, and contains all the workarounds for browser
+ * differences. Start reading at `Tray.open`.
  *
- * Browsers require a notification for each push. So a generic placeholder, the *plain* notification, is shown at once, and is closed
- * when the posts have their own.
+ * Browsers require a notification for every push, so a generic placeholder, the *plain* notification, is shown
+ * immediately. It is closed once the posts have notifications of their own.
  */
 import { GO_TO } from "../rules/push.js";
 import { addressesOf } from "../conversations/rules/address.js";
@@ -14,20 +14,26 @@ import type { DescribePost, PostDescription, PushMessageEvent } from "./types.js
 import { firstWithApp, scope, windows } from "./scope.js";
 import type { Unseen } from "./unseen.js";
 
-/** The tag of the plain notification, and the start of every post's tag. */
+/** The tag of the plain (placeholder) notification, and the prefix of every post notification's tag. */
 const TAG = "conclave";
 
-/** A notification shows less, and browsers limit its size. */
+/**
+ * The maximum length of a notification's body. Notifications display less than this anyway, and browsers limit their
+ * size.
+ */
 const BODY_LENGTH_MAX = 500;
 
-/** How long a page gets to say that it is the app. Firefox lets a click focus a window for only a second. */
+/**
+ * How long to wait for a window to confirm that it is running the app, after a push and after a click. Firefox only
+ * allows a window to be focused for one second after a click.
+ */
 const ANSWER_MS = { push: 2_000, click: 600 };
 
 const isOfPost = ({ tag }: Notification): boolean => tag.startsWith(`${TAG} `);
 
 /**
- * Chromium forgets a notification that is listed while it is being shown: it stays on the screen, and can never be closed. Two
- * pushes can overlap, so their calls take turns.
+ * Serialises calls to the notification API, because two pushes can overlap. If notifications are listed while one is
+ * being shown, Chromium loses track of it, so it stays on screen and can never be closed.
  */
 const turns = /* @__PURE__ */ new KeyedQueue<ServiceWorkerRegistration>();
 
@@ -36,7 +42,7 @@ const inTurn = <T>(call: (registration: ServiceWorkerRegistration) => Promise<T>
 
 const listShowing = (): Promise<Notification[]> => inTurn((registration) => registration.getNotifications());
 
-/** The plain notification, as the payload declares it. */
+/** The plain (placeholder) notification, as declared in the push payload. */
 interface Plain {
   readonly title: string;
   readonly navigate: string;
@@ -45,8 +51,12 @@ interface Plain {
 export class Tray {
   readonly #plain: Plain;
   /**
-   * `hidden` shows nothing at all, because the app is visible. `plain` is the start otherwise, and `replaced` follows once a post is shown.
-   * `wanted` keeps the plain notification, because it stands for something that has no other.
+   * The state of the plain (placeholder) notification:
+   *
+   * - `hidden`: the app is visible, so no notifications are shown at all;
+   * - `plain`: the initial state otherwise;
+   * - `wanted`: the placeholder must stay, because it represents something that has no notification of its own;
+   * - `replaced`: a post's notification has been shown in its place.
    */
   #state: "hidden" | "plain" | "wanted" | "replaced";
 
@@ -55,11 +65,14 @@ export class Tray {
     this.#state = isHidden ? "hidden" : "plain";
   }
 
-  /** Shows the plain notification, unless the browser does so itself or the app is visible. Only this one makes a sound. */
+  /**
+   * Creates the tray for a push and shows the plain (placeholder) notification, unless the browser shows one itself or
+   * the app is visible. It is the only notification that makes a sound.
+   */
   static async open(event: PushMessageEvent): Promise<Tray> {
-    // Expected: an AbortError of the push service. Nothing may keep the notification back.
+    // Expected: an AbortError from the push service. No failure may prevent the notification from being shown.
     const subscription = await scope.registration.pushManager?.getSubscription().catch(() => null);
-    // Safari ends a subscription at the third push that shows nothing, even with a visible page.
+    // Safari revokes a subscription after three pushes that show no notification, even if a page is visible.
     const isSafari =
       Boolean(event.notification) || /^https:\/\/[^/]*\.push\.apple\.com\//.test(subscription?.endpoint ?? "");
     const visible = isSafari ? [] : (await windows()).filter(({ visibilityState }) => visibilityState === "visible");
@@ -70,20 +83,26 @@ export class Tray {
     return tray;
   }
 
-  /** Handles a click on a notification: focuses the app's window and takes it to a post's page, or opens a window. */
+  /**
+   * Handles a click on a notification by focusing the app's window and navigating it to the post's page, or by opening
+   * a new window.
+   */
   static async follow(notification: Notification): Promise<void> {
     if (notification.tag !== TAG && !isOfPost(notification)) return;
     notification.close();
     const { navigate } = notification.data as Plain;
     const all = await windows();
-    // A frozen page cannot answer. At the address that would open, it is the app all the same.
+    // A frozen page cannot respond, so fall back to a window that is already at the target URL, which must be the app.
     const open =
       (await firstWithApp(all, ANSWER_MS.click)) ?? all.find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
     if (isOfPost(notification) && open?.url !== navigate) open?.postMessage(GO_TO + navigate, []);
     await (open?.focus() ?? scope.clients.openWindow(navigate));
   }
 
-  /** Shows posts in place of the plain notification. That one stays if it stands for something, and no post is shown. */
+  /**
+   * Replaces the plain (placeholder) notification with one notification per post. The placeholder stays if something
+   * new has arrived but no post could be shown.
+   */
   async update({ posts, hasOthers }: Unseen, describe: DescribePost, own: AgentAddress): Promise<void> {
     if (this.#state === "hidden") return;
     let shown = 0;
@@ -101,20 +120,24 @@ export class Tray {
     } else if ((hasOthers || posts.size > 0) && this.#state === "plain") this.#state = "wanted";
   }
 
-  /** Closes the plain notification if a post's is showing. A push may come for a post that the previous push has already found. */
+  /**
+   * Closes the plain (placeholder) notification if a post's notification is showing. This covers a push for a post that
+   * was already shown while handling the previous push.
+   */
   async tidy(): Promise<void> {
     if (this.#state === "hidden" || this.#state === "wanted") return;
     const showing = await listShowing();
     if (showing.some(isOfPost)) showing.find(({ tag }) => tag === TAG)?.close();
   }
 
-  /** Ends the browser's subscription. The backend drops the recipient at its next push. */
+  /** Cancels the browser's push subscription. The backend drops the recipient the next time it tries to push to it. */
   async unsubscribe(): Promise<void> {
     await (await scope.registration.pushManager?.getSubscription())?.unsubscribe();
   }
 
   #show(title: string, navigate: string, options: NotificationOptions & { renotify?: boolean }): Promise<void> {
-    // Safari opens `navigate` by itself, and refuses to replace its own notification by one without it.
+    // Always pass `navigate`: Safari opens it automatically, and refuses to replace its own notification with one that
+    // lacks it.
     const details = { ...options, navigate, data: { navigate, ...(options.data as object) } };
     return inTurn((registration) => registration.showNotification(title, details));
   }
@@ -122,15 +145,26 @@ export class Tray {
 
 const isOwnPage = (url: string): boolean => url.startsWith(`${new URL(scope.registration.scope).origin}/`);
 
-/** A link may be passed on. If it names this device too, a view on an outsider's device refuses it, and begins no conversation of its own. */
+/**
+ * Returns the conversation address to put in a notification's link. For a device, the address includes the device
+ * itself, because links can be forwarded: a view on an outsider's device then rejects the address instead of starting a
+ * conversation of its own.
+ */
 const linkedAddress = (conversation: Address, own: AgentAddress): Address =>
   looksLikeDevice(own) ? addressesOf(conversation, own).sharedAddress : conversation;
 
-/** The address is in the fragment, so that it reaches no server's log, and an open page is not loaded again. An app's own fragment stays. */
+/**
+ * Returns a link to a conversation on `page`. The address goes in the fragment, so that it stays out of server logs and
+ * does not reload an open page. If `page` already has a fragment, it is returned unchanged.
+ */
 const linkTo = (conversation: Address, page: string): string =>
   page.includes("#") ? page : `${page}#conversation=${encodeURIComponent(conversation)}`;
 
-/** A member chooses a post's content. One that the app's function cannot word must not hide all later posts. */
+/**
+ * Calls the app's `describe` function and validates the result. On failure, reports the error and returns `undefined`:
+ * members control the content of their posts, and a post that the function cannot handle must not suppress all later
+ * ones.
+ */
 function checked(describe: () => PostDescription): (PostDescription & { navigate: string | undefined }) | undefined {
   try {
     const { title, body, navigate: given } = describe();
@@ -150,12 +184,12 @@ function plainOf({ notification, data }: PushMessageEvent): Plain {
   try {
     declared = notification ?? JSON.parse(data?.text() ?? "").notification;
   } catch {
-    // Expected: a SyntaxError, because a push from the browser's developer tools has any text.
+    // Expected: a SyntaxError, because a push sent from the browser's developer tools can contain arbitrary text.
   }
   const { title, navigate } = declared ?? {};
   return {
     title: typeof title === "string" ? title : "New message",
-    // The deployment writes the payload. It must not put a link to another site under a friend's words.
+    // The deployment controls the payload, and must not be able to attach a link to another site to a friend's message.
     navigate: typeof navigate === "string" && isOwnPage(navigate) ? navigate : scope.registration.scope,
   };
 }

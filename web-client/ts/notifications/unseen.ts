@@ -1,8 +1,9 @@
 /**
- * A push must not bring back the notifications that the user has dismissed. So this file stores a cursor into the inbox, finds the
- * posts that no earlier push has shown, and decides how each is announced. Start at `unseenPosts`.
+ * Finds the posts that no earlier push has shown, and decides how to notify the user of each. A cursor into the inbox
+ * is persisted so that a push does not bring back notifications that the user has dismissed. Start reading at
+ * `unseenPosts`.
  *
- * The *plain* notification is the generic one that a push shows at once, before any post is fetched.
+ * The *plain* notification is the generic placeholder that a push shows immediately, before any post has been fetched.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
@@ -15,35 +16,41 @@ import type { Judge } from "../users/judge.js";
 
 const SEEN = "notifications/seen";
 
-/** One call shows at most this many posts. */
+/** The maximum number of posts that one call to `unseenPosts` shows. */
 const POSTS_MAX = 8;
 
-/** The stored cursor. */
+/** The persisted cursor that records which posts have already been handled. */
 interface Seen {
-  /** The `sequence` after that of the last delivery. */
+  /** The `sequence` to resume from: one past that of the last delivery handled. */
   readonly from: number;
-  /** The posts that were not certified yet. They return as deliveries. */
+  /**
+   * The hashes of posts that were handled before being certified, so that they can be skipped when they reappear as
+   * deliveries.
+   */
   readonly hashes: readonly string[];
 }
 
 type NewPost = PostEvent | Message;
 
-/** What has arrived since the cursor. */
+/** Everything that has arrived since notifications were last shown. */
 export interface Unseen {
-  /** The posts to describe, oldest first and each with who it is from. */
+  /** The posts to show notifications for, oldest first, each mapped to the user or agent that it is from. */
   readonly posts: ReadonlyMap<NewPost, Party>;
-  /** Whether only the plain notification stands for something: an invitation, or a post whose text must not be shown. */
+  /**
+   * Whether there is something that only the generic placeholder notification can represent: an invitation, or a post
+   * whose text must not be shown.
+   */
   readonly hasOthers: boolean;
 }
 
-/** An endpoint, with the parts that read and judge its posts. */
+/** An endpoint, together with the components that read its posts and check who they are from. */
 export interface InboxParts {
   readonly endpoint: Endpoint;
   readonly reader: PostReader;
   readonly judge: Judge;
 }
 
-/** Passes what is new to `show`, and then remembers it. */
+/** Passes the posts that no earlier push has shown to `show`, and then records them as seen. */
 export async function unseenPosts(
   { endpoint, reader, judge }: InboxParts,
   show: (unseen: Unseen) => Promise<void>,
@@ -51,7 +58,8 @@ export async function unseenPosts(
   const contacts = await endpoint.contacts();
   const known = contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent);
   const seen = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
-  // Before the inbox: a post that is certified in between is then found twice, and not lost.
+  // Take the uncertified posts before reading the inbox, so that a post that is certified in between is found twice
+  // instead of being missed.
   const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
   const cursor = reader.cursor(seen.from);
   const certified: Message[] = [];
@@ -61,7 +69,7 @@ export async function unseenPosts(
   const posts = [...certified, ...unfinished].filter(({ hash }) => !passed.has(hash));
   const strangers = fromStrangers(await endpoint.conversations(), await endpoint.invitations());
   const isAmongKnown = ({ address }: NewPost): boolean => !strangers.has(address);
-  // A stranger's conversation causes no lookup of a card.
+  // Leave out strangers' conversations, so that they trigger no agent card lookups.
   const otherDevices = await otherDevicesOfKnownUsers(endpoint, contacts, posts.filter(isAmongKnown));
   const trusted = new Set([...known, ...otherDevices]);
   const described: [NewPost, Party][] = [];
@@ -69,13 +77,15 @@ export async function unseenPosts(
   for (const post of posts) {
     if (passed.has(post.hash)) continue;
     passed.add(post.hash);
-    // A stranger's post causes no lookup.
+    // Only check posts from trusted authors, so that a stranger's post triggers no lookup.
     const judgement = trusted.has(post.author) ? await judge.check(post.address, post) : undefined;
-    // If the Registry has not named the user, only the device's name is left, which means nothing to a person.
+    // If the Registry has not identified the user, only the device's name is available, which would mean nothing to the
+    // reader.
     if (judgement?.device === "ok" && !looksLikeDevice(judgement.from)) described.push([post, judgement.from]);
     else hasOthers = true;
   }
-  // The newest are shown. A stranger can make a known agent reply in any number of groups, so those posts get only the room that is left.
+  // Show the newest posts. A stranger can make a known agent reply in any number of groups, so posts in strangers'
+  // conversations only get the remaining slots.
   const ranked = described.toSorted(([one], [other]) => Number(isAmongKnown(one)) - Number(isAmongKnown(other)));
   const chosen = new Set(ranked.slice(-POSTS_MAX));
   await show({ posts: new Map(described.filter((entry) => chosen.has(entry))), hasOthers });
@@ -83,8 +93,9 @@ export async function unseenPosts(
 }
 
 /**
- * A user is known with all her devices, but `contacts` lists only those that have a direct conversation. This finds the others among the
- * authors, such as a new browser that writes in a group. It compares their signed cards.
+ * Returns the authors of `posts` that are unlisted devices of known users, such as a new browser that posts in a group.
+ * All of a known user's devices count as known, but `contacts` lists only those that have a direct conversation.
+ * Devices are matched to users through their signed agent cards.
  */
 async function otherDevicesOfKnownUsers(
   endpoint: Endpoint,
@@ -98,7 +109,7 @@ async function otherDevicesOfKnownUsers(
   if (authors.size === 0) return [];
   const principalOf = (agent: AgentAddress) =>
     endpoint.userRegistry.principalOf(agent).catch((thrown: unknown) => {
-      // Expected: the Registry does not answer. The post then keeps the plain notification.
+      // Expected: the Registry is unreachable. The post then gets only the generic placeholder notification.
       if (!isLookupFailure(thrown)) throw thrown;
     });
   const users = new Set<unknown>();

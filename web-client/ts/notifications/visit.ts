@@ -1,6 +1,7 @@
 /**
- * A push carries no content. So the handler first shows a generic notification, the *plain* one. It then opens the endpoint, fetches
- * the new posts, and replaces that notification by one for each post. Start at `visit`.
+ * Handles a push in the service worker. A push carries no post content, so the handler first shows a generic
+ * placeholder, the *plain* notification. It then opens the endpoint, fetches the new posts, and replaces the
+ * placeholder with one notification per post. Start reading at `visit`.
  */
 import { openExisting } from "../endpoint/open_in.js";
 import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
@@ -15,20 +16,26 @@ import { Tray } from "./tray.js";
 import type { AgentAddress, Message, UserAddress } from "../rules/types.js";
 import type { DescribePost, PostDescription, PushMessageEvent } from "./types.js";
 
-/** How long opening may take, and then fetching the posts. Firefox ends a push event after 60 seconds. */
+/**
+ * The timeout for each of the two phases of handling a push: opening the endpoint and fetching posts. Firefox
+ * terminates a push event after 60 seconds.
+ */
 const PHASE_MS = 20_000;
 
-/** How long a silent conversation is given to certify a post. Its other members may have left. */
+/**
+ * How long to wait for a pending post to be certified once its conversation has gone quiet. The other members may have
+ * gone offline.
+ */
 const UNFINISHED_QUIET_MS = 5_000;
 
-/** Handles one push. */
+/** Handles one push: shows a placeholder notification, fetches the new posts and shows a notification for each. */
 export async function visit(
   event: PushMessageEvent,
   given: OpenOptions | Promise<OpenOptions>,
   partsOf: (endpoint: Endpoint) => InboxParts,
   describe: DescribePost = authorAndText,
 ): Promise<void> {
-  // Nothing that can fail comes before the notification: browsers punish a push that shows none.
+  // Show the notification before anything else can fail, because browsers penalise a push that shows none.
   const [shown, loaded] = await Promise.allSettled([Tray.open(event), given]);
   if (loaded.status === "rejected") throw loaded.reason;
   if (shown.status === "rejected") throw shown.reason;
@@ -54,7 +61,8 @@ export async function visit(
     }
     if (endpoint.state.posts.length > 0) await fetchAndShow({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();
-    // The push may have been for the user who was logged in before. After a failure, the next push tries again.
+    // The push may have been for the previously logged-in user, so make the subscription match this agent. If that
+    // fails, the next push retries.
     await abortable(endpoint.followSubscription(scope.registration, true), signal).catch(
       endpoint.log.onFailure("renewing the push subscription"),
     );
@@ -63,7 +71,10 @@ export async function visit(
   }
 }
 
-/** Opens the agent, if it still exists, and gives the deployment the present subscription. */
+/**
+ * Opens the agent, if it still exists, and brings its push subscription at the deployment into line with the browser's
+ * current one.
+ */
 export async function resubscribe(options: OpenOptions | Promise<OpenOptions>): Promise<void> {
   const endpoint = await openExisting(await options, AbortSignal.timeout(PHASE_MS));
   try {
@@ -73,7 +84,9 @@ export async function resubscribe(options: OpenOptions | Promise<OpenOptions>): 
   }
 }
 
-/** The default words of a notification: its author's name, and the start of its text. */
+/**
+ * Returns the default notification for a post: the author's name as the title, and an excerpt of the text as the body.
+ */
 function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): PostDescription {
   return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: excerptText(post.content) };
 }

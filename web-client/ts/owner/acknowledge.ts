@@ -1,13 +1,22 @@
-/** A person can read hundreds of posts at once, and no tab should draw their countdown. So one call acknowledges them all, with one event. */
+/**
+ * Acknowledges a batch of deliveries with a single change event. A user can read hundreds of posts in one go, and tabs
+ * should not render the unread count dropping one by one.
+ */
 import type { Handle } from "../conclave_web_client.js";
 import { hasCode } from "../rules/errors.js";
 import { fromCore } from "../wasm/core_errors.js";
 import type { EventHub } from "./event_hub.js";
 
-/** Those that reach the engine together share a commit, and its other work waits behind them. */
+/**
+ * The number of acknowledgements sent to the engine concurrently. They share one commit, but delay the engine's other
+ * work.
+ */
 const AT_ONCE = 64;
 
-/** Returns the ids that were acknowledged. It leaves out those that the engine does not know, such as a forgotten conversation's. */
+/**
+ * Acknowledges the deliveries in `wanted` and returns the ids that were acknowledged. Ids that the engine does not
+ * know, such as those from a forgotten conversation, are omitted.
+ */
 export async function acknowledge(
   { handle, events }: { readonly handle: Handle; readonly events: EventHub },
   wanted: string[],

@@ -1,6 +1,7 @@
 /**
- * A post's date is only its author's word. So the wasm module stores when the backend got each post of another member, and
- * when a waiting post's conversation last advanced, in `src/endpoint/arrivals.rs`. This file reads and deletes those rows.
+ * Reads and deletes the backend timestamps that `src/endpoint/arrivals.rs` stores: when the backend received each post
+ * from another member, and when the conversation of a pending post last advanced. They are needed because a post's own
+ * date is only its author's claim.
  */
 import type { Database } from "../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../hosts/lookups.js";
@@ -10,10 +11,16 @@ import { TABLE, rowText } from "./value_rows.js";
 
 const DELETED_AT_ONCE = 512;
 
-/** A group's address can be long, so a key has only its start. */
+/**
+ * Returns the key prefix for a conversation's timestamps. A group address can be long, so only the part before the
+ * first comma is used.
+ */
 const prefixOf = (address: string): string[] => ["arrival", ...address.split(",", 1)];
 
-/** Returns a time for each hash, in milliseconds since the epoch by the backend's clock; 0 if there is none. */
+/**
+ * Returns the arrival time of each post in `hashes`, in milliseconds since the epoch on the backend's clock, or 0 if
+ * none is stored.
+ */
 export async function readArrivals(database: Database, address: string, hashes: readonly string[]): Promise<number[]> {
   const lookups = hashes.map((hash) => rowAt(TABLE, [...prefixOf(address), hash]));
   let times: number[] = [];
@@ -26,14 +33,17 @@ export async function readArrivals(database: Database, address: string, hashes: 
   return times;
 }
 
-/** A wait began at the latest time that any of its posts has, so nobody is blamed for the time before his turn. */
+/**
+ * Adds the start time, `since`, to a wait for other members. It is the latest time stored for any of the waiting posts,
+ * so that members are not blamed for the time before it was their turn.
+ */
 export async function dateWait(database: Database, address: string, { posts, ...wait }: RawWait): Promise<Wait> {
   const names = posts.flatMap((hash) => [hash, `${hash} advance`]);
   const times = names.length > 0 ? await readArrivals(database, address, names) : [];
   return { ...wait, since: Math.max(0, ...times) || undefined };
 }
 
-/** Deletes the times of a direct conversation. */
+/** Deletes the stored arrival times of a direct conversation. */
 export async function deleteArrivals(database: Database, address: string): Promise<void> {
   const page = rowsWithPrefix(TABLE, prefixOf(address), DELETED_AT_ONCE);
   for (let deleted = DELETED_AT_ONCE; deleted === DELETED_AT_ONCE; ) {

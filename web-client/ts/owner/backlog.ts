@@ -1,40 +1,51 @@
 /**
- * Envelopes can arrive faster than the engine takes them, and a flood on one topic must not starve the others. So each topic has its
- * own queue, and the queues are served round robin. This does no I/O.
+ * Buffers envelopes that arrive faster than the engine can process them. Each topic has its own queue and the queues
+ * are served round robin, so that a flood on one topic cannot starve the others. Does no I/O.
  */
 
-/** The capacity of a backlog, unless its host has little memory. */
+/** The default capacity of the envelope backlog, for hosts that are not short of memory. */
 const BACKLOG_BYTES = 16 * 1024 * 1024;
-/** The capacity in a Durable Object. */
+/** The capacity of the envelope backlog in a Durable Object. */
 export const OBJECT_BACKLOG_BYTES = 4 * 1024 * 1024;
-/** It takes this many topics to fill the capacity. */
+/** The number of full topic queues that add up to the backlog's capacity. */
 const TOPICS_TO_FILL = 4;
-/** Counted for each envelope besides its payload. It limits the number of small envelopes. */
+/** The size charged for each envelope on top of its payload, which bounds the number of small envelopes. */
 const OVERHEAD_BYTES = 1024;
 
 /** The envelope fields that the wasm module needs. */
 export interface FeedEnvelope {
-  /** The number given to `Feed.watch` for its topic. */
+  /** The *reading*: the number that was passed to `Feed.watch` to identify the envelope's topic. */
   readonly reading: bigint;
-  /** The id of the backend that `sequenceId` belongs to. A restore from a backup changes it. */
+  /**
+   * The id of the Router instance that assigned `sequenceId`. It changes when the backend is restored from a backup.
+   */
   readonly instance: string;
   readonly sequenceId: bigint;
   readonly serverNs: bigint;
-  /** `serverNs` on the local clock, in milliseconds since the epoch. */
+  /**
+   * The time at which the backend stored the envelope (`serverNs`), converted to the local clock, in milliseconds since
+   * the epoch.
+   */
   readonly storedMs: number;
-  /** The data of a group message or a Welcome. Empty for other kinds, which only advance the position. */
+  /**
+   * The data of a group message or a Welcome. Empty for other kinds of envelope, which only advance the position in the
+   * topic.
+   */
   readonly payload: Uint8Array;
 }
 
 const bytesOf = ({ payload }: FeedEnvelope): number => payload.length + OVERHEAD_BYTES;
 
 export class Backlog {
-  /** The queues by reading, in round-robin order. None is empty. */
+  /** The non-empty queues in round-robin order, keyed by *reading* (the number that identifies a watched topic). */
   readonly #queues = new Map<bigint, { readonly envelopes: FeedEnvelope[]; bytes: number }>();
   readonly #capacityBytes: number;
   #bytes = 0;
 
-  /** Beyond the capacity, only a topic with an empty queue accepts more. At twice the capacity, the caller must stop reading. */
+  /**
+   * Creates an empty backlog. Above `capacityBytes`, `push` reports every topic as full, so only topics with an empty
+   * queue receive more. At twice the capacity, the caller must stop reading altogether.
+   */
   constructor(capacityBytes = BACKLOG_BYTES) {
     this.#capacityBytes = capacityBytes;
   }
@@ -47,22 +58,25 @@ export class Backlog {
     return this.#bytes >= 2 * this.#capacityBytes;
   }
 
-  /** Whether any envelope of this reading is queued. */
+  /** Returns whether any envelope is queued for the topic identified by `reading`. */
   has(reading: bigint): boolean {
     return this.#queues.has(reading);
   }
 
-  /** The bytes that a reading's queued envelopes count as. */
+  /**
+   * Returns the size of the envelopes queued for the topic identified by `reading`, including the per-envelope
+   * overhead.
+   */
   bytesOf(reading: bigint): number {
     return this.#queues.get(reading)?.bytes ?? 0;
   }
 
-  /** Returns a reading's queued envelopes, oldest first, and leaves them in the queue. */
+  /** Returns the envelopes queued for the topic identified by `reading`, oldest first, without removing them. */
   queued(reading: bigint): FeedEnvelope[] {
     return [...(this.#queues.get(reading)?.envelopes ?? [])];
   }
 
-  /** Queues an envelope. Returns whether its topic has room for another. */
+  /** Queues an envelope, and returns whether there is space for another on its topic. */
   push(envelope: FeedEnvelope): boolean {
     const queue = this.#queues.get(envelope.reading) ?? { envelopes: [], bytes: 0 };
     this.#queues.set(envelope.reading, queue);
@@ -72,7 +86,10 @@ export class Backlog {
     return queue.bytes < this.#capacityBytes / TOPICS_TO_FILL && this.#bytes < this.#capacityBytes;
   }
 
-  /** Removes the oldest envelope of the next topic, other than that of the reading `skipped`. */
+  /**
+   * Removes and returns the oldest envelope of the next topic in round-robin order, passing over the topic identified
+   * by `skipped`.
+   */
   take(skipped?: bigint): FeedEnvelope | undefined {
     const [first, second] = this.#queues.values();
     const queue = skipped !== undefined && first === this.#queues.get(skipped) ? second : first;
@@ -85,7 +102,10 @@ export class Backlog {
     return envelope;
   }
 
-  /** Returns a reading's oldest envelope whose sequence id is above `after`, and leaves it in the queue. */
+  /**
+   * Returns the oldest queued envelope with a sequence id above `after` on the topic identified by `reading`, without
+   * removing it.
+   */
   peek(reading: bigint, after: bigint): FeedEnvelope | undefined {
     const envelopes = this.#queues.get(reading)?.envelopes ?? [];
     let low = 0;
@@ -98,7 +118,7 @@ export class Backlog {
     return envelopes[low];
   }
 
-  /** Discards the envelopes of a reading. */
+  /** Discards the envelopes queued for the topic identified by `reading`. */
   drop(reading: bigint): void {
     this.#bytes -= this.bytesOf(reading);
     this.#queues.delete(reading);

@@ -1,7 +1,7 @@
 /**
- * The wasm module has no network of its own, so it calls the deployment through this adapter; `src/transport/call.rs` is the other
- * side. A call never throws: a failure is a plain object. Bytes from the module are copied before a method returns, because its memory
- * can move.
+ * The adapter through which the wasm module, which has no network access of its own, calls the deployment.
+ * `src/transport/call.rs` is the Rust side. Calls never throw, but report failure as a plain object. Bytes from the
+ * module are copied before a method returns, because wasm memory can move.
  */
 import { askForIdentifier } from "../deployment/deployment.js";
 import { callOnce, type Rpc } from "../backend/calls.js";
@@ -19,12 +19,12 @@ import { describeError } from "../rules/util/foreign_error.js";
 import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
 import { LimitWaits } from "./limit_waits.js";
 
-/** How long a post waits for the deployment's time, after the local clock has jumped. */
+/** How long a post waits for the deployment's time to be fetched again after the local clock has jumped. */
 const TIME_WAIT_MS = 2_000;
 
-/** A call that failed. */
+/** The outcome of a failed call to the deployment. */
 export interface Failed {
-  /** `ErrorKind` in `src/transport/call.rs`. */
+  /** The category of the failure. Mirrors `ErrorKind` in `src/transport/call.rs`. */
   readonly kind:
     | "retryable"
     | "rate-limited"
@@ -37,7 +37,7 @@ export interface Failed {
   readonly routerInstance: string | undefined;
 }
 
-/** A call under way. */
+/** An in-flight call to the deployment. */
 export interface Call {
   readonly outcome: Promise<Answer | Failed>;
   cancel(): void;
@@ -45,12 +45,15 @@ export interface Call {
 
 /** The transport that is passed to the wasm module. */
 export class CoreTransport {
-  /** Its calls carry the agent's *proof*: a short-lived token that is signed with the agent's key. */
+  /**
+   * The connection to the deployment. Its calls carry the agent's *proof*, a short-lived token signed with the agent's
+   * key.
+   */
   readonly connection: Connection;
   readonly #proofs = new ProofSource(() => this.#identifier());
-  /** Aborts when the deployment says that the agent is a retired device. */
+  /** Aborts when the deployment reports that the agent is a retired device. */
   readonly retired = this.#proofs.retired;
-  /** The calls that `connect_early` has begun, for the feed to pick up. */
+  /** The calls that `connect_early` started ahead of time, for the feed to pick up. */
   readonly #early: EarlyAnswers = new Map();
   #earlyConfiguration: Promise<Published | undefined> | undefined;
   #feed: Feed | undefined;
@@ -58,7 +61,10 @@ export class CoreTransport {
   readonly #limitWaits: LimitWaits;
   #routerInstance: string | undefined;
   readonly #backlogBytes: number | undefined;
-  /** Called when the backend, the protocol's *Router*, names another instance id than before. It does so after a restore from a backup. */
+  /**
+   * Called when the backend (the protocol's *Router*) reports a new instance id, which happens after it is restored
+   * from a backup.
+   */
   onNewInstance: () => void = () => undefined;
 
   constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined, backlogBytes?: number) {
@@ -67,15 +73,18 @@ export class CoreTransport {
     this.connection = connection.forAgent(this.#proofs);
   }
 
-  /** `undefined` until the feed has been online. */
+  /** The id of the current Router instance, or `undefined` until the feed has been online. */
   get routerInstance(): string | undefined {
     return this.#routerInstance;
   }
 
-  /** Begins everything that the feed and the first proof need. None of it needs the agent, which may still be registering. */
+  /**
+   * Starts the requests and the connection that the feed and the agent's first signed token will need. None of them
+   * depends on the agent, which may still be registering.
+   */
   connect_early(): void {
     const { signal } = this.#closed;
-    // Expected: a `CallFailure`, which the connection has logged. The feed then asks again.
+    // Expected: a `CallFailure`, which the connection has already logged. The feed retries the request.
     const ask = <Response>(rpc: Rpc<object, Response>, isPublic: boolean) =>
       callOnce(this.connection, rpc, {}, { isPublic, signal }).catch(() => undefined);
     this.#earlyConfiguration = ask(GET_CONFIGURATION, true);
@@ -83,7 +92,7 @@ export class CoreTransport {
     this.connection.prepareDuplex(SUBSCRIBE, signal);
   }
 
-  /** Cancels what {@link connect_early} began. */
+  /** Cancels the work started by {@link connect_early}. */
   readonly close = (): void => this.#closed.abort();
 
   prove_with(sign: Sign): void {
@@ -105,7 +114,8 @@ export class CoreTransport {
       isRunning = false;
       this.#limitWaits.end(abort);
     });
-    // The module also cancels a call that has ended. Aborting it would build an exception with a stack trace for nobody.
+    // The wasm module also cancels calls that have already finished. Aborting those would needlessly construct an
+    // exception with a stack trace.
     const cancel = (): void => {
       if (isRunning) abort.abort();
     };
@@ -124,7 +134,7 @@ export class CoreTransport {
     return this.#feed;
   }
 
-  /** See `Feed.refreshHeads`. */
+  /** Resubscribes to every topic to learn its current head. See `Feed.refreshHeads`. */
   refreshHeads(): void {
     this.#feed?.refreshHeads();
   }
@@ -133,11 +143,14 @@ export class CoreTransport {
     this.connection.reconnectNow();
   }
 
-  /** The deployment's time minus the local time, if it is known. If the local clock has jumped, it tries to measure again. */
+  /**
+   * Returns the deployment's time minus the local time, if known. If the local clock has jumped, first tries to measure
+   * the offset again.
+   */
   clockOffsetMs(): Promise<number | undefined> {
     return this.#proofs.checkedOffsetMs(() => {
       const options = { isPublic: true, signal: AbortSignal.timeout(TIME_WAIT_MS) };
-      // Expected: a `CallFailure` or the timeout. The estimate then holds until the next response.
+      // Expected: a `CallFailure` or a timeout. The current estimate is then used until the next response.
       return callOnce(this.connection, GET_CONFIGURATION, {}, options).catch(() => undefined);
     });
   }

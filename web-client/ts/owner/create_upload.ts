@@ -1,6 +1,6 @@
 /**
- * An upload needs the deployment's permission, and the request for it must be signed by the agent. Only the tab that runs the engine can
- * sign, so this asks from there. `endpoint/files/files.ts` then sends the file from the calling tab.
+ * Requests the deployment's permission for a file upload. The request must be signed by the agent, so it is made from
+ * the tab that runs the engine. `endpoint/files/files.ts` then uploads the file from the calling tab.
  */
 import { callOnce, rpcOf } from "../backend/calls.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -14,10 +14,16 @@ const CREATE_UPLOAD = rpcOf(AttachmentService.method.createUpload, ({ headers })
   Object.fromEntries(headers.map(({ name, value }) => [name, value])),
 );
 
-/** Somebody waits for the upload, so waiting longer for limits, in all, is an error. */
+/**
+ * The maximum total time that an upload request waits on rate limits. Someone is waiting for the upload, so a longer
+ * delay is reported as an error.
+ */
 const LIMIT_WAIT_MS_MAX = 10_000;
 
-/** Ends the connection's wait for a limit, which has no other end in a running endpoint. */
+/**
+ * Throws `resource-exhausted` if an upload has hit a file storage limit or would wait too long on a rate limit. In a
+ * running endpoint, the connection would otherwise wait indefinitely.
+ */
 function refuseLongWait(category: string, delayMs: number, waitedMs: number): void {
   const retry = `retry in ${Math.ceil(delayMs / 1000)} s`;
   const options = { retryable: true };
@@ -30,7 +36,8 @@ function refuseLongWait(category: string, delayMs: number, waitedMs: number): vo
 }
 
 /**
- * Returns the headers of the `PUT`. `digest` is in hexadecimal.
+ * Requests permission to upload a file, and returns the headers to send with the `PUT` request. `digest` is in
+ * hexadecimal.
  *
  * @throws {@link ConclaveError}
  */

@@ -1,6 +1,7 @@
 /**
- * An app can list all agents, and an export names the user of each device. Only the Registry, the deployment's directory, knows these, so
- * this asks it. The answers are not verified here: a send looks the name up again, and verifies and pins its key.
+ * Queries the Registry, the deployment's directory, for the list of all agents (for apps) and for the user of a device
+ * (for exports). The responses are not verified here, because sending a post looks the name up again and verifies and
+ * pins its key.
  */
 import { type GeneralJws, payloadOf } from "../rules/evidence/certified.js";
 import { callOnce, rpcOf } from "../backend/calls.js";
@@ -18,7 +19,7 @@ const LIST = rpcOf(RegistryService.method.list, ({ agentCards, hasMore }) => ({
 }));
 const LOOKUP_USER = rpcOf(RegistryService.method.lookupUser, ({ userId }) => userId ?? "");
 
-/** Returns the unverified id of a device's user; an empty text for any other agent. */
+/** Returns the unverified id of a device's user, or an empty string if `agent` is not a device. */
 export async function askForUserId(
   connection: Connection,
   agent: string,
@@ -30,11 +31,14 @@ export async function askForUserId(
 
 export interface AgentPage {
   readonly agents: readonly AgentAddress[];
-  /** Where the next page begins; `undefined` on the last page. */
+  /** The cursor for the next page, or `undefined` on the last page. */
   readonly next: string | undefined;
 }
 
-/** `after` is empty for the first page. */
+/**
+ * Returns one page of the Registry's agents. Pass an empty `after` for the first page, and the previous page's `next`
+ * after that.
+ */
 export async function listAgents(
   connection: Connection,
   after: string,

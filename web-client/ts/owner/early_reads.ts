@@ -1,6 +1,7 @@
 /**
- * The check of a long history takes seconds, and the engine starts only after it. Meanwhile this class answers the few reads that a page
- * needs to show its conversations (decision 0086). It runs beside the check. `endpoint/opening/early_client.ts` is the page's side.
+ * Serves the few reads that a page needs to show its conversations while the store is still being verified (decision
+ * 0086). Verifying a long history takes seconds, and the engine only starts afterwards.
+ * `endpoint/opening/early_client.ts` is the page's side.
  */
 import type { EarlyHandle } from "../conclave_web_client.js";
 import type { Address, OpeningProgress } from "../rules/types.js";
@@ -10,28 +11,40 @@ import { nextTask } from "../time/yield.js";
 import { readArrivals } from "./arrivals.js";
 import { listValues, readValue } from "./value_rows.js";
 
-/** The check waits until the page has made no read for `quiet`, but not later than `longest` after the offer. */
+/**
+ * How long store verification yields to early reads: until the page has made no read for `quiet` ms, but no later than
+ * `longest` ms after the store was reported readable.
+ */
 const GIVE_WAY_MS = { quiet: 30, longest: 1_000 };
 
-/** A call of one of the `OPERATIONS` that can be answered early. Its `history` has no re-anchors. */
+/**
+ * A call to one of the `OPERATIONS` that can be served while the store is still being verified. An early `history`
+ * result omits re-anchors.
+ */
 export type EarlyCall =
   | readonly ["history", [address: string, queryJson: string]]
   | readonly ["arrivals", [address: string, hashes: string[]]]
   | readonly ["readValue", [key: string]]
   | readonly ["listValues", [prefix: string, after: string]];
 
-/** Says that a store can be read, although its check has not ended. */
+/** A notification that the store can already be read, although its verification has not finished. */
 export interface EarlyOffer {
   readonly phase: "readable";
   /** The agent's name. */
   readonly name: string;
   /** The conversations that can be read, each with its number of posts. */
   readonly posts: readonly (readonly [Address, number])[];
-  /** Resolves with `undefined` if only the engine can answer. It never rejects, and never settles if its worker has died. */
+  /**
+   * Runs an early read. Resolves with `undefined` if only the engine can serve the call. Never rejects, and never
+   * settles if the worker that serves it has died.
+   */
   readonly read: (call: EarlyCall) => Promise<unknown>;
 }
 
-/** Gets the progress of an opening. It gets an offer only if the setting `readsEarly` asks for one. */
+/**
+ * A callback that receives progress while an endpoint opens. It receives an `EarlyOffer` only if the `readsEarly`
+ * setting is enabled.
+ */
 export type OpeningListener = (progress: OpeningProgress | EarlyOffer) => void;
 
 export class EarlyReads {
@@ -48,14 +61,17 @@ export class EarlyReads {
 
   async read(call: EarlyCall): Promise<unknown> {
     this.#running += 1;
-    // Expected: a fault of the store, which the check or the engine's answer reports.
+    // Expected: a store failure, which will be reported by the verification or when the engine serves the read.
     const answer = await this.#answer(call).catch(() => undefined);
     this.#running -= 1;
     this.#answeredAt = performance.now();
     return answer;
   }
 
-  /** Resolves when the check may go on. Each read would otherwise wait for several of its slices. */
+  /**
+   * Lets the page's early reads run, and resolves when store verification may continue. Without this pause, each read
+   * would wait for several time slices of verification.
+   */
   async giveWay(): Promise<void> {
     const isBusy = (now: number): boolean =>
       now < this.#offeredAt + GIVE_WAY_MS.longest && (this.#running > 0 || now < this.#answeredAt + GIVE_WAY_MS.quiet);

@@ -1,6 +1,6 @@
 /**
- * The engine runs in one tab, but every tab and the log must learn what happens in it. This receives the wasm module's callbacks, which
- * `src/observer.rs` declares, and passes their events on.
+ * Receives the wasm module's callbacks, which are declared in `src/observer.rs`, and forwards them as events. The
+ * engine runs in only one tab, but every tab and the log need to know what it is doing.
  */
 import type { ConnectionEvent, StoreChange } from "../rules/events.js";
 import { withoutQuotation } from "../rules/log/line.js";
@@ -19,27 +19,33 @@ import { nextTask } from "../time/yield.js";
 import { type EarlyOffer, EarlyReads, type OpeningListener } from "./early_reads.js";
 import { StorageUse } from "./storage_use.js";
 
-/** Keeps the latest event of each subject, and passes every event to the watchers. */
+/**
+ * Keeps the latest event for each subject (such as the connection, a conversation or a post), and forwards every event
+ * to the watchers.
+ */
 export class EventHub {
   readonly watchers = new Set<Watcher>();
   readonly ended = new Deferred<ConclaveError | undefined>();
-  /** The value of `ended`, for code that cannot wait for it. */
+  /** The error that ended the endpoint, if any. This is the value of `ended`, for code that cannot await it. */
   failure: ConclaveError | undefined;
   readonly live = new LiveState<RawPostEvent>();
   readonly storage: StorageUse;
   /** The log of the tab that runs the engine. Each tab subscribes to it. */
   readonly log: Log;
-  /** Wakes the calls that wait for a delivery. */
+  /** Wakes the calls that are waiting for a delivery. */
   readonly deliveries = new Broadcast<true>();
   readonly keys = new KnownKeys();
-  /** The module calls this and the next: to yield, and to report its start-up. */
+  /**
+   * Called by the wasm module to yield to the event loop. The module also calls `opening`, to report its start-up
+   * progress.
+   */
   readonly nextTask = nextTask;
   readonly opening: OpeningListener;
-  /** Whether the module should call `readable`. */
+  /** Returns whether the wasm module should call `readable` to allow reads while the store is being verified. */
   readonly wantsEarlyReads: () => boolean;
-  /** The module calls it when the topics that it reads may have changed. `PushReconciler` sets it. */
+  /** Called by the wasm module when the set of topics that it reads may have changed. Set by `PushReconciler`. */
   topicsChanged: () => void = () => undefined;
-  /** Whether a tab has asked for `ViewEvent`s. Until then, the module makes none. */
+  /** Whether any tab has requested `ViewEvent`s. The wasm module produces none until then. */
   hasViews = false;
   /** Present in a Durable Object, whose engine loads conversations on demand. */
   readonly #lazy: Host["lazy"];
@@ -68,7 +74,7 @@ export class EventHub {
   progress(event: RawEvent): void {
     this.#emit(event);
     if (event.kind !== "post" || event.stage !== "certified") return;
-    // A certified post ends the warnings that a member of its conversation has no room left.
+    // Once a post is certified, clear any warnings that a member of its conversation is out of storage.
     for (const full of this.live.current()) {
       if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
     }

@@ -1,10 +1,11 @@
 /**
- * The wasm module has no network of its own, so this reads the endpoint's topics for it. `src/transport/feed.rs` is the other side.
+ * Reads the endpoint's topics on behalf of the wasm module, which has no network access of its own.
+ * `src/transport/feed.rs` is the Rust side.
  *
- * It adds two rules to `TopicReader`. First, a position in a topic is valid for one *Router instance* only. The Router is the protocol's
- * name for the backend, and it gets a new instance id when it is restored from a backup. Every topic is then read again from its start.
- * Second, a topic whose queue is full leaves the subscription until the engine has emptied that queue, so a flood waits on the server
- * (backpressure).
+ * The feed adds two rules to `TopicReader`. First, a position in a topic is only valid for one *Router instance*. The
+ * Router (the protocol's name for the backend) gets a new instance id when it is restored from a backup, and every
+ * topic is then re-read from the start. Second, for backpressure, a topic whose queue is full is unsubscribed until the
+ * engine has drained that queue, so that a flood stays on the server.
  */
 import { callOnce, type Rpc, rpcOf } from "../backend/calls.js";
 import { configurationOf } from "../backend/configuration.js";
@@ -25,59 +26,83 @@ import { nextTask } from "../time/yield.js";
 import { Backlog, type FeedEnvelope } from "./backlog.js";
 import { findNewest, NEWEST_PAGE_MAX } from "./newest.js";
 
-/** Retryable failures in a row that are not reported as being offline (CONV-H15). */
+/** The number of consecutive retryable failures tolerated before the feed reports that it is offline (CONV-H15). */
 const QUIET_FAILURES_MAX = 3;
 
-/** After this many envelopes the reader yields. Otherwise the page's timers would wait until all queued frames are decoded. */
+/**
+ * The number of envelopes after which the reader yields to the event loop. Otherwise the page's timers would be blocked
+ * until all queued frames had been decoded.
+ */
 const ENVELOPES_PER_TASK = 128;
 
-/** A topic is far behind once its queue has this many bytes of what it missed. That is 40 to 120 notices, or 4 posts of a group of four. */
+/**
+ * The number of queued bytes of missed envelopes at which a topic counts as far behind. This is about 40 to 120 post
+ * notices, or 4 posts in a group of four.
+ */
 const BEHIND_BYTES = 64 * 1024;
 
-/** For how many milliseconds at most a topic's envelopes wait for the search for its newest. */
+/**
+ * The maximum time for which a topic's queued envelopes are held back while the feed searches for the topic's newest
+ * envelopes.
+ */
 const HOLD_MS = 500;
 
 export const GET_INSTANCE = rpcOf(RouterService.method.getInstance, ({ routerInstanceId }) => routerInstanceId);
 
-/** Calls that were begun before they were needed. A failed one resolves with `undefined`. */
+/** The responses to calls that were started ahead of time, keyed by RPC. A failed call resolves with `undefined`. */
 export type EarlyAnswers = Map<Rpc<never, unknown>, Promise<unknown>>;
 
-/** What a feed reports. Nothing follows a refusal. */
+/** An event that a `Feed` reports to its listener. No events follow `refused` or `credential-refused`. */
 export type FeedEvent =
   | { readonly kind: "online"; readonly instance: string }
   | { readonly kind: "offline"; readonly detail: string; readonly retryInMs: number }
   | { readonly kind: "refused" | "credential-refused"; readonly detail: string }
-  /** `take` has envelopes again. */
+  /** Envelopes are available from `take` again. */
   | { readonly kind: "readable" }
-  /** A topic has missed many envelopes, so `newest` is worth a call. */
+  /** Many envelopes were missed on a topic, so it is worth calling `newest`. */
   | { readonly kind: "behind"; readonly reading: bigint };
 
-/** The subscription of one endpoint. The listener is never called from inside a method, or after `close`. */
+/**
+ * An endpoint's subscription to its topics. The listener is never called synchronously from a method, nor after
+ * `close`.
+ */
 export class Feed {
   readonly #connection: Connection;
   readonly #listener: (event: FeedEvent) => void;
   readonly #early: EarlyAnswers;
-  /** The topics that are subscribed to now, and the position in each. */
+  /** The currently subscribed topics and the position in each. */
   readonly #interest = new Interest();
-  /** A *reading* is the number that the module gave a topic in `watch`. `#topics` is the reverse map. */
+  /**
+   * Maps each watched topic to its *reading*, the number that the wasm module assigned to it in `watch`. `#topics` is
+   * the reverse map.
+   */
   readonly #readings = new Map<Topic, bigint>();
   readonly #topics = new Map<bigint, Topic>();
   readonly #backlog: Backlog;
-  /** The readings that were reported as `behind`, each with the id of its topic's last envelope at that time. */
+  /**
+   * The readings (topic numbers) that have been reported as `behind`, each mapped to the sequence id of its topic's
+   * head at the time.
+   */
   readonly #behind = new Map<bigint, bigint>();
-  /** The topics whose end was searched since the connection was last lost. A flood can stop and start a reading, but not cause more. */
+  /**
+   * The topics that have been searched for their newest envelopes since the connection was last lost. Each is searched
+   * only once, so a flood that makes a topic stop and restart cannot trigger more searches.
+   */
   readonly #searched = new Set<Topic>();
-  /** The searches run one by one, so that they take the memory of one. */
+  /** Runs the searches for topics' newest envelopes one at a time, to bound their memory use. */
   readonly #searches = new KeyedQueue<"all">();
-  /** The reading that `take` skips while its end is searched. Work on its older posts would delay the newest. */
+  /**
+   * The reading (topic number) that `take` skips while the topic's newest envelopes are being searched for. Processing
+   * its older posts would delay the newest ones.
+   */
   #held: bigint | undefined;
-  /** Wakes the topic reader when it waits for room. */
+  /** Wakes the topic reader when it is waiting for space in the backlog. */
   #onRoom: (() => void) | undefined;
   #envelopesSinceYield = 0;
   readonly #closed = new AbortController();
   readonly #reader: TopicReader;
   #limits: Limits | undefined;
-  /** Empty until the deployment has been reached. */
+  /** The id of the current Router instance, or an empty string until the deployment has been reached. */
   #instance = "";
 
   constructor(
@@ -97,7 +122,7 @@ export class Feed {
       room: () => this.#room(),
       receive: (received) => this.#receive(received),
       retrying: (end, failures, retryInMs) => {
-        // The deployment may come back with other limits.
+        // The deployment may come back with different limits.
         this.#limits = undefined;
         this.#interest.forgetHeads();
         this.#behind.clear();
@@ -111,7 +136,10 @@ export class Feed {
     this.#reader = new TopicReader(connection, this.#interest, consumer, this.#closed.signal);
   }
 
-  /** Starts to read a topic that is not being read. Its envelopes carry the number `reading`. */
+  /**
+   * Starts reading a topic after the sequence id `after`, and tags its envelopes with the number `reading`. The topic
+   * must not already be watched.
+   */
   watch(topicBytes: Uint8Array, after: bigint, reading: bigint): void {
     const topic = hexOf(topicBytes);
     this.#readings.set(topic, reading);
@@ -132,7 +160,10 @@ export class Feed {
     this.#leave(topic);
   }
 
-  /** Returns the next envelope. Each topic keeps its order, and the topics are served round robin. */
+  /**
+   * Removes and returns the next queued envelope. Topics are served round robin, and each topic's envelopes stay in
+   * order.
+   */
   take(): FeedEnvelope | undefined {
     const envelope = this.#backlog.take(this.#held);
     if (envelope === undefined) return undefined;
@@ -145,23 +176,29 @@ export class Feed {
     return envelope;
   }
 
-  /** Returns a topic's first queued envelope whose sequence id is above `after`. `take` still returns it later. */
+  /** Returns a topic's first queued envelope with a sequence id above `after`, without consuming it. */
   peek(reading: bigint, after: bigint): FeedEnvelope | undefined {
     return this.#backlog.peek(reading, after);
   }
 
-  /** Returns the last envelopes of a topic that is `behind`, oldest first, or none. `take` still returns them later. */
+  /**
+   * Fetches the newest envelopes of a topic that was reported as `behind`, oldest first. The result may be empty.
+   * `take` still returns these envelopes later.
+   */
   newest(reading: bigint): Promise<readonly FeedEnvelope[]> {
     return this.#searches.run("all", () => this.#search(reading));
   }
 
-  /** Whether the connection is up, and every envelope that the topic is known to have was taken. */
+  /** Returns whether the connection is up and every known envelope on the topic has been consumed with `take`. */
   isReadToHead(reading: bigint): boolean {
     const topic = this.#topics.get(reading);
     return topic !== undefined && this.#interest.isAtHead(topic) && !this.#backlog.has(reading);
   }
 
-  /** A stream can lag, or die unnoticed. This subscribes to each topic again, so `isReadToHead` waits for all that the backend has now. */
+  /**
+   * Resubscribes to every topic, so that `isReadToHead` is false until everything that the backend has now has been
+   * read. An open stream may be lagging or may have died unnoticed.
+   */
   refreshHeads(): void {
     for (const { topic, after } of this.#interest.positions()) {
       this.#interest.remove(topic);
@@ -170,7 +207,10 @@ export class Feed {
     this.#reader.topicsChanged();
   }
 
-  /** Reconnects if a different instance answered a publish: the current stream would never deliver that envelope. */
+  /**
+   * Reconnects if a publish was handled by a different Router instance, because the current stream would never deliver
+   * the published envelope.
+   */
   sawInstance(instance: string): void {
     if (instance !== this.#instance) this.#reader.restart();
   }
@@ -180,7 +220,7 @@ export class Feed {
   }
 
   async #prepare(signal: AbortSignal): Promise<Limits> {
-    // The engine names its topics only after it has learned the instance.
+    // Fetch the Router instance up front, because the engine does not watch any topics until it knows the instance.
     const [limits] = await Promise.all([this.#readLimits(signal), this.#instance === "" && this.#readInstance(signal)]);
     return limits;
   }
@@ -190,12 +230,18 @@ export class Feed {
     return this.#limits;
   }
 
-  /** Runs after a stream has begun, so the stream cannot be from a later instance than the answer. */
+  /**
+   * Checks the Router instance, and restarts the reader if it has changed. Runs after a stream has started, so the
+   * stream cannot belong to a later instance than the one reported.
+   */
   async #verifyInstance(signal: AbortSignal, named: string | undefined): Promise<void> {
     if (await this.#readInstance(signal, named)) this.#reader.restart();
   }
 
-  /** Asks for the Router's instance, unless the stream has `named` it. Returns whether it has changed. */
+  /**
+   * Updates the Router instance id, querying the deployment unless the stream supplied it as `named`. Returns whether
+   * it changed.
+   */
   async #readInstance(signal: AbortSignal, named?: string): Promise<boolean> {
     const instance = named ?? (await this.#ask(GET_INSTANCE, { signal }));
     signal.throwIfAborted();
@@ -224,7 +270,8 @@ export class Feed {
     const cancelTimer = startTimer(() => this.#release(reading), HOLD_MS);
     try {
       const newest = await findNewest(this.#backlog.queued(reading), head, async (after) => {
-        // The engine stops reading a topic whose writer has caused too many downloads.
+        // The topic may have been unwatched in the meantime: the engine stops reading a topic whose writer has caused
+        // too many downloads.
         if (!this.#topics.has(reading)) return { envelopes: [], hasMore: false };
         const limit = Math.min(NEWEST_PAGE_MAX, (await this.#readLimits(signal)).maxQueryLimit);
         const queries = [cursorToWire({ topic, after })];
@@ -233,12 +280,13 @@ export class Feed {
       });
       return instance === this.#instance ? newest : [];
     } catch (thrown) {
-      // Expected: a lost connection, a rate limit, or an answer that is too large. The stream brings the same envelopes.
+      // Expected: a lost connection, a rate limit, or an oversized response. The stream delivers the same envelopes
+      // anyway.
       if (thrown instanceof CallFailure && (isRetryable(thrown.end) || thrown.end.code === "out-of-range")) return [];
       throw thrown;
     } finally {
       cancelTimer();
-      // The engine must get the result first.
+      // Release the topic in a later task, so that the engine receives the search result before the older envelopes.
       void nextTask().then(() => this.#release(reading));
     }
   }

@@ -1,10 +1,10 @@
 /**
- * A call that waits for one of the deployment's rate limits looks to an app like a call that hangs. This tracks which limits the calls
- * wait for, so that the endpoint can report them. It does no I/O.
+ * Tracks which of the deployment's rate limits are delaying calls, so that the endpoint can report them. To an app, a
+ * rate-limited call would otherwise appear to hang. Does no I/O.
  */
 import type { LimitEvent } from "../rules/events.js";
 
-/** The calls that wait for a limit. Any object can stand for a call. */
+/** The calls that are waiting on a rate limit. A call can be identified by any object. */
 export class LimitWaits {
   readonly #waits = new Map<object, { readonly category: string; readonly retryAt: number }>();
   readonly #report: (event: LimitEvent) => void;
@@ -13,14 +13,14 @@ export class LimitWaits {
     this.#report = report;
   }
 
-  /** Notes that the deployment has refused a call, which now waits for `delayMs`. */
+  /** Records that the deployment has rate-limited `call`, which will be retried after `delayMs`. */
   begin(call: object, category: string, delayMs: number): void {
     if (this.#waits.get(call)?.category !== category) this.end(call);
     this.#waits.set(call, { category, retryAt: Date.now() + delayMs });
     this.#show(category);
   }
 
-  /** Notes that a call has ended, whether or not it has waited. */
+  /** Records that `call` has finished, whether or not it was rate-limited. */
   end(call: object): void {
     const wait = this.#waits.get(call);
     if (wait === undefined) return;

@@ -1,4 +1,4 @@
-// Tests the current state that a new reader of an endpoint's events gets first. Needs no browser.
+// Tests the state snapshot that a new reader of an endpoint's events receives first. Needs no browser.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -92,7 +92,7 @@ describe("the use of the storage", () => {
 describe("the content of an uncertified post", () => {
   const content = [{ type: "data", value: { "": { "": 0 } } }];
 
-  /** The post as a reader of events gets it, and as the state has it. */
+  /** Returns the post both as an event reader receives it and as it appears in the state. */
   async function reported(isLazy) {
     const watch = (watcher) => watcher([{ ...post("sent"), content: JSON.stringify(content) }]);
     const client = { watch, log: { isEnabled: () => false }, closed: new Promise(() => {}) };

@@ -1,11 +1,14 @@
 /**
- * A tab that begins to watch has missed the earlier events, but needs the current state. So this keeps the latest event for each
- * subject. Finished subjects (a ready conversation, a certified post) are dropped, so memory use depends only on the work in progress.
- * It does no I/O.
+ * Keeps the latest event for each subject, so that a tab that starts watching late still receives the current state.
+ * Finished subjects (a ready conversation, a certified post) are dropped, so memory use depends only on the work in
+ * progress. Does no I/O.
  */
 import type { EndpointEvent, EndpointState, PostEvent, PreviewEvent } from "../rules/events.js";
 
-/** The state never looks at a post's content. The tab that runs the engine, the store's *owner*, keeps that as JSON text. */
+/**
+ * A `PostEvent` without its content, which the live state never inspects. The tab that runs the engine keeps the
+ * content as JSON text.
+ */
 type AnyPostEvent = Omit<PostEvent, "content">;
 
 type OtherEvent = Exclude<EndpointEvent, PostEvent | PreviewEvent>;
@@ -17,17 +20,17 @@ export type EventWith<P> = OtherEvent | P | PreviewWith<P>;
 
 const CONNECTING = { kind: "connection", state: "connecting", since: 0, detail: null, nextAttemptAt: null } as const;
 
-/** Returns the event's subject. An event replaces the previous event with the same subject. */
+/** Returns a key that identifies what the event is about. An event replaces the previous event with the same key. */
 function subject(event: EventWith<AnyPostEvent>): string {
   if (event.kind === "limit") return `limit ${event.category}`;
   const { kind, address, author, postId } = event as Partial<PostEvent>;
   return [kind, address, author, postId, event.kind === "member-full" ? event.member : ""].join(" ");
 }
 
-/** These report that something has happened, and describe no state. */
+/** The kinds of event that report a one-off occurrence rather than a state. */
 const PASSING: readonly EndpointEvent["kind"][] = ["refusal", "value", "acknowledgment", "contacts", "missed"];
 
-/** Whether the event's subject is finished and can be dropped. */
+/** Returns whether the event's subject is finished, and so can be dropped from the state. */
 function isAtRest(event: EventWith<AnyPostEvent>): boolean {
   return (
     PASSING.includes(event.kind) ||
@@ -43,7 +46,10 @@ function isAtRest(event: EventWith<AnyPostEvent>): boolean {
   );
 }
 
-/** Returns the event that ends the wait which `event` reports, if it reports one. */
+/**
+ * If `event` reports an ongoing condition, such as a stall or a rate limit, returns the event that clears it. Otherwise
+ * returns an empty array.
+ */
 function endOf(event: EventWith<AnyPostEvent>): EventWith<never>[] {
   if (event.kind === "preview") return [{ ...event, posts: [] }];
   if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
@@ -53,16 +59,22 @@ function endOf(event: EventWith<AnyPostEvent>): EventWith<never>[] {
   return event.kind === "member-full" ? [{ ...event, isFull: false }] : [];
 }
 
-/** The first event that an endpoint sends to a new watcher. Any earlier events came from a previous owner. */
+/**
+ * The first event that an endpoint sends to a new watcher. Any earlier events came from a tab that previously owned the
+ * store.
+ */
 export const BEGIN = { kind: "begin" } as const;
 
-/** A conversation has left the memory of an endpoint that loads them on demand, or is forgotten. A load reports its state again. */
+/**
+ * Reports that a conversation has been forgotten, or evicted from the memory of an endpoint that loads conversations on
+ * demand. Its state is reported again when it is next loaded.
+ */
 export interface Unloaded {
   readonly kind: "unloaded";
   readonly address: string;
 }
 
-/** Tells a reader that it may have missed events. */
+/** The event that tells a reader that it may have missed events. */
 export const MISSED = Object.freeze({ kind: "missed" } as const);
 
 function ofKind<K extends OtherEvent["kind"]>(events: readonly EventWith<AnyPostEvent>[], ...kinds: readonly K[]) {
@@ -74,17 +86,17 @@ function ofKind<K extends OtherEvent["kind"]>(events: readonly EventWith<AnyPost
 export class LiveState<P extends AnyPostEvent = PostEvent> {
   readonly #latest = new Map<string, EventWith<P>>();
 
-  /** Applies an event and returns the events to pass on to readers. */
+  /** Applies an event to the state, and returns the events to forward to readers. */
   take(event: EventWith<P> | typeof BEGIN | Unloaded): readonly EventWith<P>[] {
     if (event.kind === "unloaded") {
-      // A warning that an agent has shown a second key is about that agent, so it outlasts the conversation's other events.
+      // Keep key change warnings, because they concern the agent rather than the conversation.
       for (const [name, kept] of this.#latest)
         if ("address" in kept && kept.address === event.address && kept.kind !== "key-change")
           this.#latest.delete(name);
       return [];
     }
     if (event.kind === "begin") {
-      // The previous owner has gone. The new owner reports its own state.
+      // The tab that owned the store has gone, so clear its state. The new owning tab reports its own.
       const ended = this.current().flatMap(endOf);
       const role = ofKind(this.current(), "role");
       this.#latest.clear();
@@ -97,23 +109,23 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
     return [event];
   }
 
-  /** The current event about the same subject as `event`. */
+  /** Returns the latest event with the same subject as `event`, if any. */
   latestLike(event: EventWith<P>): EventWith<P> | undefined {
     return this.#latest.get(subject(event));
   }
 
-  /** Returns the events that a new reader gets first. */
+  /** Returns the events that describe the current state, which a new reader receives first. */
   current(): readonly EventWith<P>[] {
     return [...this.#latest.values()];
   }
 
-  /** Returns the current events as one object. */
+  /** Returns the current state as a single object, with the events grouped by kind. */
   state(): Omit<EndpointState, "posts" | "previews"> & {
     readonly posts: readonly P[];
     readonly previews: readonly PreviewWith<P>[];
   } {
     const current = this.current();
-    // Hundreds of posts may wait, and a view asks for the state several times at each change.
+    // Filter out the posts once: hundreds may be pending, and a view reads the state several times per change.
     const others = current.filter(({ kind }) => kind !== "post");
     return {
       connection: ofKind(others, "connection")[0] ?? CONNECTING,

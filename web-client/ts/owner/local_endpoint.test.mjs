@@ -1,4 +1,4 @@
-// The errors of the calls that a store's owner runs, over a fake wasm module.
+// Tests the errors of the calls that the owning tab runs, using a fake wasm module.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * Only one of a store's tabs, the *owner*, runs the engine. This is the endpoint in that page or worker: it opens the wasm module, and
- * passes the calls of all tabs to it. Start at `OPERATIONS`.
+ * The endpoint in the *owning tab*, the one page or worker that runs the engine for a store. It opens the wasm module
+ * and dispatches the calls of all tabs to it. Start reading at `OPERATIONS`.
  */
 import { remoteLogger } from "../rules/log/logger.js";
 import { settlementOf } from "../rules/util/settlement.js";
@@ -36,19 +36,19 @@ import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
 import type { EndpointSettings } from "./settings.js";
 
-/** How often a closing endpoint checks whether everything is sent. */
+/** The interval at which a closing endpoint polls for whether everything has been sent. */
 const DRAIN_POLL_MS = 10;
 
-/** What an operation can use. */
+/** The resources available to an operation. */
 interface Context {
-  /** The engine in the wasm module, which runs on this store. */
+  /** The handle to the engine that runs this store in the wasm module. */
   readonly handle: Handle;
   readonly events: EventHub;
   readonly connection: Connection;
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
   readonly gate: SendGate;
-  /** Only a user's device has them. */
+  /** Reports to the Registry when this device is in use. `undefined` unless the agent is a user's device. */
   readonly reports: OpenedReports | undefined;
   readonly host: Host;
   readonly store: string;
@@ -56,13 +56,13 @@ interface Context {
   readonly retired: AbortSignal;
   /** Aborts when the endpoint has ended. */
   readonly ended: AbortSignal;
-  /** Aborts when the caller gives up. */
+  /** Aborts when the caller cancels the call. */
   readonly signal: AbortSignal | undefined;
 }
 
 /**
- * Defines an operation. `checks` has one function for each argument, which converts any value to the argument's type. Arguments
- * may come from another tab, and the module's glue does not check their types.
+ * Defines an operation. `checks` contains one function per argument, which coerces any value to that argument's type.
+ * Arguments may come from another tab, and the wasm bindings do not check their types.
  */
 function operation<Args extends unknown[], Result>(
   checks: { [Index in keyof Args]: (value: unknown) => Args[Index] },
@@ -75,12 +75,15 @@ const flag = (value: unknown): boolean => value === true;
 const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 const activity = (value: unknown): Activity =>
   value === "look" || value === "write" || value === "start" ? value : "leave";
-/** A choice about a contact; `Choice` in the engine explains each. The module refuses any other text. */
+/**
+ * Coerces an argument to a decision about a contact; see `Choice` in the engine for the values. The wasm module rejects
+ * any other string.
+ */
 const choice = String as (value: unknown) => Parameters<Handle["choose"]>[0];
 
 /**
- * Every call that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. After any
- * change to a name, an argument or a result, raise `PROTOCOL` in `tabs/protocol.ts`.
+ * Every call that a tab can make to the engine. A new `Endpoint` method needs an entry here, and usually a method on
+ * `Handle` in Rust. After changing any name, argument or result, increment `PROTOCOL` in `tabs/protocol.ts`.
  */
 export const OPERATIONS = {
   send: operation([String, String, String, flag], (context, ...post) => send(context, ...post, undefined)),
@@ -88,7 +91,7 @@ export const OPERATIONS = {
   holdSends: operation([], (context) => keepOpen(context, (end) => context.gate.closeUntil(end))),
   announceSends: operation([], (context) => keepOpen(context, (end) => context.gate.delayClosingUntil(end))),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
-  // Reads an unacknowledged message for `Endpoint.inbox`, without taking it from the loop of `Endpoint.messages`.
+  // Reads an unacknowledged message for `Endpoint.inbox`, without taking it away from an `Endpoint.messages` loop.
   peek: operation([Number, flag], (context, from, waits) =>
     waits ? awaitDelivery(context, from) : context.handle.peek(from),
   ),
@@ -105,7 +108,8 @@ export const OPERATIONS = {
     const quiet = () => untilSettled(quietFor, quietMs, signal);
     await quiet();
     if (retired.aborted) return;
-    // An envelope that comes before its topic has a subscription causes no push, so look again afterwards.
+    // An envelope that arrives before its topic has a push subscription triggers no push, so check again after updating
+    // the subscriptions.
     if (await push.flush()) await quiet();
   }),
   nudge: operation([], ({ handle }) => handle.nudge()),
@@ -165,10 +169,11 @@ export const OPERATIONS = {
   principal: operation([String], ({ handle }, agent) => handle.principal(agent)),
   registryKey: operation([], ({ handle }) => handle.registry_key()),
   checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
-  // Fails unless the agent was opened at this URL of the deployment before, or the app has confirmed it.
+  // Fails unless the agent has been opened at this deployment URL before, or the app has confirmed the URL.
   admitAddress: operation([String, flag], async ({ handle, push }, address, isConfirmed) => {
     await handle.admit_address(address, isConfirmed);
-    // This is the last call of `Endpoint.open`, and `state` must be complete after it.
+    // Wait for the stored push state, because this is the last call that `Endpoint.open` makes and `state` must be
+    // complete afterwards.
     await push.loaded;
   }),
   pushServerKey: operation([], ({ push }) => push.serverKey()),
@@ -177,7 +182,7 @@ export const OPERATIONS = {
   safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
-  // Ends the agent in this store for `Endpoint.move`. This is not the retirement of a user's device.
+  // Marks the store as moved and stops its agent, for `Endpoint.move`. This is unrelated to retiring a user's device.
   retire: operation([String], ({ handle }, url) => handle.retire(url)),
   clockOffset: operation([], ({ transport }) => transport.clockOffsetMs()),
   statistics: operation([], ({ connection }) => connection.counters.get()),
@@ -199,7 +204,7 @@ export type Operation = keyof typeof OPERATIONS;
 export type ArgumentsOf<O extends Operation> = Parameters<(typeof OPERATIONS)[O]>[1];
 export type ResultOf<O extends Operation> = Exclude<Awaited<ReturnType<(typeof OPERATIONS)[O]>>, typeof OWNER_ENDED>;
 
-/** Opens the store and starts the engine on it. The caller has the store's lock. */
+/** Opens the store and starts the engine on it. The caller must hold the store's lock. */
 export async function openLocalEndpoint(
   host: Host,
   settings: EndpointSettings,
@@ -218,7 +223,8 @@ export async function openLocalEndpoint(
   const events = new EventHub(host, store, onOpening, log, settings.readsEarly && isCurrent(values));
   const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;
   const transport = new CoreTransport(connection.withLog(log), (event) => events.progress(event), backlogBytes);
-  // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
+  // Not raced against `signal`: the wasm module handles the abort itself, and has closed the store by the time this
+  // promise rejects.
   const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
   opening.then(() => events.ended.promise).then(transport.close, transport.close);
   const handle = await opening.catch((thrown: unknown) =>
@@ -259,7 +265,7 @@ export async function openLocalEndpoint(
 
 /** An endpoint that runs in this page or worker. */
 export class LocalEndpoint {
-  /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
+  /** Resolves when the endpoint has ended, with the error that ended it, if any. */
   readonly closed: Promise<ConclaveError | undefined>;
   readonly #pending = new Set<Promise<unknown>>();
   readonly #parts: Omit<Context, "signal">;
@@ -269,16 +275,17 @@ export class LocalEndpoint {
     this.#parts = parts;
   }
 
-  /** Runs a call of any tab. Rejects with a typed error, or with the signal's reason. */
+  /** Runs an operation on behalf of any tab. Rejects with a typed error, or with the signal's abort reason. */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     const result = abortable(this.#dispatch(operation, args, signal), signal).catch((thrown: unknown) => {
       const error = fromCore(thrown);
       const { storage, failure } = this.#parts.events;
       if (error instanceof ConclaveError) storage.failed(error);
-      // The module wraps the failure to store a member's card.
+      // Unwrap the quota error, which the wasm module wraps when it fails to store a member's agent card.
       if (hasCode(error, "persistence-failed") && hasCode(error.cause, "quota-exceeded")) throw error.cause;
       if (failure === undefined || !hasCode(error, "closed")) throw error;
-      // A failure closes the store before the tabs learn of it. A call in between must name that failure, as later calls do.
+      // A fatal error closes the store before the tabs learn of it. A call made in between must report that error, as
+      // later calls do.
       throw new ConclaveError(failure.code, failure.message, { retryable: false, cause: failure });
     });
     this.#pending.add(result);
@@ -286,12 +293,15 @@ export class LocalEndpoint {
     return result;
   }
 
-  /** Resolves when every call has settled. An endpoint that has ended settles them all. */
+  /** Resolves once every pending call has settled. All calls settle when the endpoint ends. */
   answered(): Promise<unknown> {
     return Promise.all([...this.#pending].map(settlementOf));
   }
 
-  /** Returns a function that stops watching. `logLevels` may come from another tab. */
+  /**
+   * Sends the current state to `watcher`, and subscribes it to later events and to log records at `logLevels`. Returns
+   * a function that unsubscribes. `logLevels` is untyped because it may come from another tab.
+   */
   watch(watcher: Watcher, logLevels: readonly unknown[]): () => void {
     const { live, watchers, log } = this.#parts.events;
     watcher([BEGIN, ...live.current()]);
@@ -304,7 +314,7 @@ export class LocalEndpoint {
     };
   }
 
-  /** Resolves when the store is closed. */
+  /** Closes the endpoint, and resolves once the store is closed. */
   async close(): Promise<void> {
     await this.#parts.handle.close();
     await this.closed;
@@ -322,7 +332,7 @@ export class LocalEndpoint {
   }
 }
 
-/** Fails as soon as the agent is known to be retired, because no post can be certified after that. */
+/** Sends a post. Fails as soon as the agent is known to be retired, because no post can be certified after that. */
 async function send(
   { handle, gate, retired, signal }: Context,
   ...post: [to: string, contentJson: string, postId: string, untilStored: boolean, key: string | undefined]
@@ -336,7 +346,10 @@ async function send(
   }
 }
 
-/** Runs a call that has no answer, so that its tab repeats it to the next owner. `end` resolves when the tab aborts it or is gone. */
+/**
+ * Runs a long-lived call that never gets a response, so that the calling tab reissues it to the next store owner. `end`
+ * resolves when that tab aborts the call or goes away, or when the endpoint ends.
+ */
 async function keepOpen(
   { ended, signal }: Context,
   run: (end: Promise<unknown>) => Promise<void>,
@@ -345,18 +358,22 @@ async function keepOpen(
   return OWNER_ENDED;
 }
 
-/** Unlike `settled`, this trusts no open stream to be current, and never stops waiting for a stranger's conversation at `address`. */
+/**
+ * Resolves once the endpoint has caught up with the backend. Unlike `settled`, it does not assume that open streams are
+ * up to date, and it waits without a timeout even if the conversation at `address` is a stranger's.
+ */
 function catchUp({ handle, transport, signal }: Context, address: string): Promise<void> {
   transport.refreshHeads();
   const poll = async () => {
-    // This loads the conversation, also after an eviction. If there is none, its invitation may still be unread.
+    // Querying the conversation loads it, even if it has been evicted. If it does not exist, its invitation may not
+    // have been read yet.
     const [conversation] = await handle.conversations(address);
     return handle.quiet_ms(conversation?.isFromStranger ?? true);
   };
   return untilSettled(poll, 0, signal);
 }
 
-/** The oldest unacknowledged deliveries from this sequence on. */
+/** Returns a page of the oldest unacknowledged deliveries, starting at the sequence number `from`. */
 function peekPage({ handle }: Context, from: number): RawDelivery[] {
   const page: RawDelivery[] = [];
   while (page.length < INBOX_PAGE_MAX) {
@@ -369,7 +386,10 @@ function peekPage({ handle }: Context, from: number): RawDelivery[] {
   return page;
 }
 
-/** Returns `undefined` if the signal aborts first. */
+/**
+ * Waits for an unacknowledged delivery at or after the sequence number `from`. Returns `undefined` if the signal aborts
+ * first, or `OWNER_ENDED` if the endpoint ends first.
+ */
 async function awaitDelivery(
   { handle, events, signal }: Context,
   from: number,
@@ -382,9 +402,9 @@ async function awaitDelivery(
 }
 
 /**
- * Resolves when the engine has sent everything, or when the agent is retired. Before a close, it also gives up while the endpoint is
- * offline, and makes the push subscriptions current. A sign-out does not wait for messages that a recovery holds back, because it
- * would fail for as long as that recovery lasts.
+ * Resolves once the engine has sent everything or the agent is retired. When closing (`isClosing`), it also gives up if
+ * the endpoint is offline, and otherwise brings the push subscriptions up to date. When signing out, it does not wait
+ * for messages held back by a recovery, because signing out would then fail for as long as the recovery lasted.
  */
 async function drain({ handle, events, push, gate, retired, signal }: Context, isClosing: boolean): Promise<void> {
   const isOffline = () => events.live.state().connection.state === "offline";

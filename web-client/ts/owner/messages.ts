@@ -1,6 +1,7 @@
 /**
- * Only one tab, the store's *owner*, runs the engine, so it must send the received messages (*deliveries*) and the events to the other
- * tabs. These are their types. A post's content stays JSON text, so that only a tab that reads it pays for parsing.
+ * The types in which the owning tab, the only one that runs the engine, sends events and received messages
+ * (*deliveries*) to the other tabs. Post content stays as JSON text, so that only a tab that reads it pays for parsing
+ * it.
  */
 import type { PostEvent } from "../rules/events.js";
 import type { LogRecord } from "../rules/log/logger.js";
@@ -8,7 +9,10 @@ import type { Standing } from "../rules/types.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
 import type { BEGIN, EventWith, Unloaded } from "./live_state.js";
 
-/** A `Delivery` as the store has it. `token` is its id, which acknowledges it. Only the tab that reads the message parses it. */
+/**
+ * A `Delivery` in its stored form. `token` is its id, which is used to acknowledge it. The message stays as JSON until
+ * a tab reads it.
+ */
 export type RawDelivery = readonly [
   token: string,
   messageJson: string,
@@ -17,22 +21,25 @@ export type RawDelivery = readonly [
   hash: string,
 ];
 
-/** The most deliveries in one answer. Fewer are the last. */
+/** The maximum number of deliveries in a page of the inbox. A shorter page is the last one. */
 export const INBOX_PAGE_MAX = 64;
 
-/** A post's event as the module reports it: its content is JSON. */
+/** A `PostEvent` as the wasm module reports it, with the content as JSON text. */
 export type RawPostEvent = Omit<PostEvent, "content"> & { readonly content: string };
 
 export type RawEvent = EventWith<RawPostEvent>;
 
 /**
- * What a commit has stored, for the views of a page, which then need not read it back. It comes before the commit's other events. The owner
- * sends none until a tab has called `startViewEvents`, and no app sees one.
+ * Tells a page's views what a commit has stored, so that they need not read it back. It precedes the commit's other
+ * events. The owning tab sends none until a tab has called `startViewEvents`, and apps never see these events.
  */
 export type ViewEvent<Entry = HistoryEntry> = { readonly kind: "view"; readonly address: Address } & (
   | /** When the backend got another member's post, in milliseconds since the epoch. */
   { readonly stored: "arrival"; readonly hash: string; readonly at: number }
-  /** A post is certified, or has got a late signature or vote. Only the last four of a history come with their `entry`. */
+  /**
+   * A post has been certified, or has received a late signature or vote. `entry` is only set for the last four posts of
+   * a history.
+   */
   | { readonly stored: "record"; readonly position: number; readonly entry: Entry | undefined }
   /** The inbox has a new delivery. */
   | {
@@ -42,18 +49,24 @@ export type ViewEvent<Entry = HistoryEntry> = { readonly kind: "view"; readonly 
       readonly author: AgentAddress;
       readonly hash: string;
     }
-  /** An invitation is new or has changed, also one that was admitted at once. */
+  /** An invitation has arrived or changed, even if it was admitted immediately. */
   | { readonly stored: "invitation" }
 );
 
-/** Its `entry` is two lines of a history: the members, and the record. */
+/**
+ * A `ViewEvent` whose `entry` is still unparsed: two lines of a serialised history, the first with the members and the
+ * second with the record.
+ */
 export type RawViewEvent = ViewEvent<string>;
 
 /**
- * The result of a waiting call whose endpoint has ended. It is never sent. The call stays open, so its tab repeats it at the next
- * owner, or fails it when the tab ends too.
+ * The sentinel result of a call that was still waiting when its endpoint ended. It is never sent to the calling tab.
+ * The call stays pending there, so the tab reissues it to the next store owner, or rejects it if the tab ends too.
  */
 export const OWNER_ENDED = Symbol("the owner's endpoint has ended");
 
-/** Receives `BEGIN` and the current state, then every event, and the log lines that it asked for. */
+/**
+ * A callback that receives `BEGIN` and the current state, followed by every event and by the log records that it
+ * subscribed to.
+ */
 export type Watcher = (events: readonly (RawEvent | RawViewEvent | typeof BEGIN | Unloaded | LogRecord)[]) => void;

@@ -1,8 +1,14 @@
-/** A developer who gets `name-taken` needs to know which store was opened, and the engine's error does not say. */
+/**
+ * Adds the store's location to `name-taken` errors. A developer needs to know which store was opened, and the engine's
+ * error does not include it.
+ */
 import { ConclaveError } from "../rules/errors.js";
 import type { Host } from "../hosts/host.js";
 
-/** Adds the store to the error `name-taken`. The usual cause is that the agent was opened with another store before. */
+/**
+ * Adds the store's location to a `name-taken` error, and returns any other error unchanged. The usual cause is that the
+ * agent was previously opened with a different store.
+ */
 export function withStoreNamed(error: unknown, name: string, host: Host, store: string): unknown {
   if (!(error instanceof ConclaveError && error.code === "name-taken")) return error;
   const place = host.describe?.(store);

@@ -1,10 +1,10 @@
-// Tests the search for a topic's last envelopes, among sequence ids that other topics use too.
+// Tests the search for a topic's newest envelopes, where sequence ids are shared with other topics.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findNewest, NEWEST_PAGE_MAX, NEWEST_QUERIES_MAX } from "./newest.ts";
 
-/** The envelopes of a topic. Each run is a count, and the distance between its ids. */
+/** Builds a topic's envelopes. Each run is a pair of an envelope count and the gap between consecutive sequence ids. */
 function topicOf(...runs) {
   let sequenceId = 0n;
   return runs.flatMap(([count, gap]) =>
@@ -12,7 +12,10 @@ function topicOf(...runs) {
   );
 }
 
-/** Searches with the first page of the stream, and returns how many envelopes it has found and how many queries it has made. */
+/**
+ * Runs a search as if the stream had delivered the first `received` envelopes. Returns the number of envelopes found
+ * and the number of queries made.
+ */
 async function search(topic, received = 128) {
   let queries = 0;
   const found = await findNewest(topic.slice(0, received), topic.at(-1).sequenceId, async (after) => {

@@ -1,41 +1,42 @@
 /**
- * A member that returns wants a topic's newest envelopes first, but the backend reads only forwards from a sequence id, and all topics
- * share those ids. So this guesses an id near the topic's end, by interpolation search. It does no I/O of its own.
+ * Finds a topic's newest envelopes, which a member that comes back online wants first. The backend can only read
+ * forwards from a sequence id, and ids are shared by all topics, so this uses interpolation search to guess an id near
+ * the end of the topic. Does no I/O of its own.
  */
 
-/** How many envelopes a guess aims at. They hold about ten posts of a group of four. */
+/** The number of envelopes that each guess aims to find: about ten posts in a group of four. */
 export const NEWEST_WANTED = 96;
-/** The limit of one query. */
+/** The maximum number of envelopes requested in one query. */
 export const NEWEST_PAGE_MAX = 128;
-/** With fewer envelopes than this, the search guesses again. */
+/** The minimum number of envelopes that ends the search. With fewer, it guesses again. */
 const ENOUGH = 32;
 export const NEWEST_QUERIES_MAX = 3;
-/** A guess that has found too few is widened by at most this factor. */
+/** The maximum factor by which the id range is widened after a guess finds too few envelopes. */
 const WIDENING_MAX = 32;
 
 interface Numbered {
   readonly sequenceId: bigint;
 }
 
-/** The first envelopes of the topic after an id, and whether more follow. */
+/** A function that fetches the topic's first page of envelopes after a sequence id, and reports whether more follow. */
 export type AskAfter<Envelope> = (after: bigint) => Promise<{ envelopes: readonly Envelope[]; hasMore: boolean }>;
 
-/** How many ids the wanted envelopes take, if they lie as close together as these. */
+/** Estimates how many sequence ids `NEWEST_WANTED` envelopes would span if they were as dense as `envelopes`. */
 function spanLike(envelopes: readonly Numbered[]): bigint {
   const ids = (envelopes.at(-1)?.sequenceId ?? 0n) - (envelopes[0]?.sequenceId ?? 0n) + 1n;
   return (ids * BigInt(NEWEST_WANTED)) / BigInt(Math.max(envelopes.length, 1));
 }
 
 /**
- * Returns the last envelopes of a topic, oldest first, or none if no guess came near enough. `received` are consecutive envelopes of the
- * topic, and `head` is the id of its last one.
+ * Returns a topic's newest envelopes, oldest first, or an empty array if no guess came close enough. `received` is a
+ * run of consecutive envelopes from the topic, and `head` is the sequence id of the topic's newest envelope.
  */
 export async function findNewest<Envelope extends Numbered>(
   received: readonly Envelope[],
   head: bigint,
   ask: AskAfter<Envelope>,
 ): Promise<readonly Envelope[]> {
-  /** The latest envelopes that are known not to be the last. */
+  /** The most recent run of envelopes known not to reach the end of the topic. */
   let earlier = received;
   let span = spanLike(earlier);
   let newest: readonly Envelope[] = [];

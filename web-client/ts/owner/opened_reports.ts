@@ -1,7 +1,9 @@
 /**
- * A new conversation with a user goes to the device that she has used last. So a device tells the Registry when any of its tabs is
- * in use. A report also brings back a device that a restored Registry has lost, because the call's signed token contains
- * the device's card, which is the Registry's own signed record of it.
+ * Reports to the Registry when any of a device's tabs is in use, because a new conversation with a user goes to their
+ * most recently used device.
+ *
+ * A report also re-registers a device that the Registry lost in a restore from backup, because the call's signed token
+ * contains the device's agent card (the Registry's own signed record of it).
  */
 import { linkedController } from "../rules/util/abort.js";
 import { type Activity, ReportThrottle } from "../rules/users/report_throttle.js";
@@ -14,17 +16,26 @@ import { explain, unexpectedEnd } from "../backend/transport/status.js";
 
 const REPORT_OPENED = rpcOf(RegistryService.method.reportOpened, () => undefined);
 
-/** The longest pause after a report that failed. Until one succeeds, new conversations may go to another device. */
+/**
+ * The maximum delay before a failed report is retried. Until one succeeds, new conversations may go to another of the
+ * user's devices.
+ */
 const RETRY_MS_MAX = 60_000;
 
 export class OpenedReports {
   readonly #throttle = new ReportThrottle();
-  /** The wait for the next report. */
+  /** The sleep until the next report is due, which new activity interrupts. */
   readonly #wait = new InterruptibleSleep();
-  /** Ends the pause after a failed report. Her keys must not, or each would cause a call. */
+  /**
+   * Cuts short the backoff after a failed report. Only a restore of the backend does so; if user activity did, every
+   * keystroke would cause a call.
+   */
   #backoff: AbortController | undefined;
 
-  /** Reports until the signal aborts. The engine's start is no reason to, because a push or a hidden tab starts it too. */
+  /**
+   * Starts the reporting loop, which runs until `signal` aborts. Starting the engine does not itself trigger a report,
+   * because a push or a hidden tab can start it too.
+   */
   constructor(connection: Connection, signal: AbortSignal) {
     void this.#report(connection, signal);
   }
@@ -43,7 +54,8 @@ export class OpenedReports {
         continue;
       }
       const pause = connection.nextPause();
-      // Made before the call, whose answer may be from before a restore.
+      // Create the controller before the call, so that a restore while the call is in flight still cancels the backoff.
+      // The response may predate the restore.
       const backoff = linkedController(signal);
       this.#backoff = backoff;
       try {
@@ -52,7 +64,8 @@ export class OpenedReports {
         this.#throttle.onAccepted(Date.now());
         failures = 0;
       } catch (thrown) {
-        // The connection has logged the call. A device that can never return is told that it is retired, which ends this loop.
+        // The connection has already logged the failed call. A device that can never be listed again is told that it is
+        // retired, which ends this loop.
         const end = unexpectedEnd(thrown);
         if (end.isFromServer && (end.code === "not-found" || end.code === "permission-denied"))
           connection.log.warn("the Registry does not list this device, so it gets no posts", { reason: explain(end) });

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SendGate } from "./send_gate.ts";
 
-/** Returns the function that ends what `method` has begun. */
+/**
+ * Calls `method` on the gate with a pending promise, and returns a function that resolves the promise and waits for the
+ * call to finish.
+ */
 function begin(gate, method) {
   const { promise, resolve } = Promise.withResolvers();
   const ended = gate[method](promise);

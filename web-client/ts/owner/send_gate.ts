@@ -1,27 +1,34 @@
 /**
- * A post that is stored after a sign-out's last check would never leave. Every send of every tab passes the tab that runs the engine, so
- * this gate there refuses new ones during a sign-out. It first lets those pass that a tab is preparing, for example by an upload.
- * It does no I/O.
+ * A gate that rejects new sends during a sign-out, because a post stored after the sign-out's final check would never
+ * be sent. It lives in the tab that runs the engine, through which every tab's sends pass. Before closing, it lets
+ * through sends that a tab is already preparing, for example by uploading a file. Does no I/O.
  */
 import { ConclaveError } from "../rules/errors.js";
 
 export class SendGate {
   #signOuts = 0;
   #preparingTabs = 0;
-  /** It is `closing` while a sign-out waits for a tab. Once it is `closed`, only the end of all sign-outs opens it. */
+  /**
+   * The gate's state. It is `closing` while a sign-out waits for tabs that are preparing sends. Once `closed`, it only
+   * reopens when all sign-outs have ended.
+   */
   #state: "open" | "closing" | "closed" = "open";
 
   get isWaitingForTab(): boolean {
     return this.#state === "closing";
   }
 
-  /** @throws `certification-unavailable` if a send may not pass. */
+  /**
+   * Checks that a send may proceed.
+   *
+   * @throws `certification-unavailable` if the gate is closed for a sign-out.
+   */
   check(): void {
     if (this.#state === "closed")
       throw new ConclaveError("certification-unavailable", "this device is signing out", { retryable: true });
   }
 
-  /** A sign-out runs until `end` resolves. */
+  /** Closes the gate for a sign-out that lasts until `end` resolves. */
   async closeUntil(end: Promise<unknown>): Promise<void> {
     this.#signOuts += 1;
     this.#update();
@@ -30,7 +37,7 @@ export class SendGate {
     this.#update();
   }
 
-  /** A tab prepares sends until `end` resolves. */
+  /** Keeps the gate from closing until `end` resolves, while a tab is preparing sends. */
   async delayClosingUntil(end: Promise<unknown>): Promise<void> {
     this.#preparingTabs += 1;
     await end;

@@ -1,30 +1,42 @@
-/** The engine may run in a worker, which cannot be sent an app's options as they are. Opening reduces them to these plain values. */
+/**
+ * The plain values to which an app's options are reduced when an endpoint opens. The engine may run in a worker, and
+ * the original options cannot be posted to one.
+ */
 import type { Login } from "../deployment/login.js";
 import type { SeedVault } from "../hosts/host.js";
 import type { WasmSource } from "../wasm/source.js";
 
-/** The checked options of an endpoint. They can be posted to a worker. */
+/** An endpoint's validated options, in a form that can be posted to a worker. */
 export interface EndpointSettings extends Partial<Login> {
   readonly url: string;
-  /** For a device this is the placeholder `u-new`, until the engine runs and can tell the name that the Registry gave it. */
+  /**
+   * The agent's name. For a device, this is the placeholder `u-new` until the engine is running and can report the name
+   * that the Registry assigned.
+   */
   readonly name: string;
-  /** `url` as the store records it. */
+  /** `url` in the form in which the store records it. */
   readonly address: string;
   readonly confirmAddress: boolean;
   readonly verifyAll: boolean;
-  /** Whether a page waits to show the store before its check has ended: the option `onReadable`. */
+  /**
+   * Whether a page wants to show the store's contents before verification has finished, as requested by the
+   * `onReadable` option.
+   */
   readonly readsEarly?: boolean;
-  /** The result of `encodeRegistryKey`. */
+  /** The Registry's expected key, as returned by `encodeRegistryKey`. */
   readonly registryKey: string | undefined;
-  /** The fingerprint of that key. */
+  /** The fingerprint of `registryKey`. */
   readonly fingerprint: string | undefined;
   readonly admissionToken: string | undefined;
   readonly store: string;
-  /** Whether other tabs may use the store at the same time: the option `share`. */
+  /** Whether other tabs may use the store at the same time, as set by the `share` option. */
   readonly isShared: boolean;
-  /** Which invitations the engine admits, its storage quotas, and whether the agent sleeps. */
+  /**
+   * The engine's policy: which invitations it admits, its storage quotas, and whether the agent sleeps until a webhook
+   * wakes it.
+   */
   readonly policy: Policy;
-  /** Only the tab reads this. */
+  /** Whether the endpoint was opened with `newDevices: "ask"`. Read only by the calling tab, not by the engine. */
   readonly asksAboutNewDevices?: boolean;
   readonly wasm: WasmSource | undefined;
 }
@@ -34,10 +46,10 @@ export interface CoreOptions extends EndpointSettings {
   readonly vault: SeedVault;
 }
 
-/** The part of the options that the engine needs; `src/endpoint/policy.rs` reads it. */
+/** The admission and storage options that the engine needs, as read by `src/endpoint/policy.rs`. */
 export interface Policy {
   readonly admitsAll: boolean;
-  /** Whether `accept` is a function. */
+  /** Whether the `accept` option is a function. */
   readonly hasRule: boolean;
   readonly knownBytes: number | undefined;
   readonly strangerBytes: number | undefined;

@@ -1,15 +1,18 @@
 /**
- * An agent cannot work once its storage is full, so the app needs a warning before that. This checks how much of the quota is used: on
- * opening, and then after a fixed number of writes.
+ * Monitors how much of the storage quota is used, so that the app is warned before storage fills up and the agent stops
+ * working. Usage is checked on opening and then after every fixed number of writes.
  */
 import type { ConclaveError } from "../rules/errors.js";
 import type { StorageUseEvent } from "../rules/events.js";
 import type { Host } from "../hosts/host.js";
 
-/** The fraction of the quota at which the pressure becomes `high`. */
+/** The fraction of the quota at which storage pressure is reported as `high`. */
 const PRESSURE_HIGH = 0.8;
 
-/** The number of transitions, the engine's stored changes of state, between checks. A post takes about ten, of a few KiB. */
+/**
+ * The number of transitions (state changes that the engine persists) between usage checks. A post takes about ten, of a
+ * few KiB.
+ */
 const TRANSITIONS_BETWEEN = 2_048;
 
 export class StorageUse {
@@ -26,13 +29,16 @@ export class StorageUse {
     this.#emit = emit;
   }
 
-  /** Counts stored transitions, and refreshes the estimate when it is due, or when this shows that the storage is no longer full. */
+  /**
+   * Counts newly stored transitions. Refreshes the usage estimate if a check is due, or if storage was reported as
+   * full, which the successful write disproves.
+   */
   stored(transitions: number): void {
     this.#transitions += transitions;
     if (this.#transitions >= TRANSITIONS_BETWEEN || this.#latest.pressure === "full") void this.refresh();
   }
 
-  /** Emits the host's storage estimate, if it gives one. Does nothing while another refresh is running. */
+  /** Emits the host's storage estimate, if one is available. Does nothing while another refresh is running. */
   async refresh(): Promise<void> {
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;

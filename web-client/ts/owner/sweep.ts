@@ -1,7 +1,9 @@
 /**
- * A Durable Object sleeps until a webhook wakes it, so a lost webhook would leave a message unread. A periodic *sweep* over all its topics
- * makes up for that. This does one page of it: it renews the push subscriptions of some topics, asks for the newest envelope of each, and
- * queues the conversations with unread envelopes for loading.
+ * Runs one page of a *sweep*, the periodic check of all topics of an agent in a Durable Object. The object sleeps until
+ * a webhook wakes it, so without the sweep a lost webhook would leave a message unread.
+ *
+ * Each page renews the push subscriptions of a batch of topics, queries each topic's newest envelope, and queues the
+ * conversations with unread envelopes for loading.
  */
 import type { Handle } from "../conclave_web_client.js";
 import { unreadUpTo } from "../rules/object/sweep.js";
@@ -13,7 +15,10 @@ import { QUERY_NEWEST } from "../backend/rpcs.js";
 import type { Connection } from "../backend/transport/connection.js";
 import type { PushReconciler } from "./push/reconciler.js";
 
-/** The deployment adds 2,000 subscriptions a minute, and a call for push waits at most half a minute. */
+/**
+ * The number of topics per page. The deployment accepts 2,000 new subscriptions a minute, and a push call waits at most
+ * 30 seconds, so a page must fit within that.
+ */
 const TOPICS = 500;
 
 const QUERY_MS_MAX = 30_000;
@@ -24,9 +29,12 @@ interface Parts {
   readonly connection: Connection;
 }
 
-/** Sweeps the topics after one. Returns the last of them, or `undefined` if no more follow. */
+/**
+ * Sweeps the page of topics that follows the topic `after`. Returns the page's last topic, or `undefined` if this was
+ * the final page.
+ */
 export async function sweep({ handle, push, connection }: Parts, after: string): Promise<string | undefined> {
-  // The subscriptions come first, so each envelope is either found here or causes a webhook.
+  // Renew the subscriptions before querying, so that every envelope is either found by the query or triggers a webhook.
   const { topics, next } = await push.renew(after, () => handle.sweep_page(after, TOPICS));
   const byHex = new Map(topics.map((read) => [hexOf(fromBase64url(read.topic)), read]));
   const request = { topics: [...byHex.keys()].map(topicToWire), includeFullEnvelope: false };

@@ -1,6 +1,7 @@
 /**
- * An exporter could give its file any date, so the Registry signs the file's hash with its own time, and with the state of each signer.
- * This asks for that signature. `endpoint/history/ending.ts` puts it into the file.
+ * Requests the Registry's timestamp for an export. An exporter could put any date in its file, so the Registry signs
+ * the file's hash together with the Registry's own time and the state of each signer. `endpoint/history/ending.ts` adds
+ * the result to the file.
  */
 import { callOnce, rpcOf } from "../backend/calls.js";
 import type { Connection } from "../backend/transport/connection.js";
@@ -10,8 +11,8 @@ import { fromBase64url, toBase64url } from "../rules/util/base64url.js";
 const TIMESTAMP = rpcOf(RegistryService.method.timestamp, (stamp) => stamp);
 
 /**
- * Asks the Registry for the timestamp of a hash in base64url, with the states of `agentIds`. Returns the export's last line, if `isTrusted`
- * accepts it.
+ * Asks the Registry to timestamp the hash `sha256` (in base64url) together with the states of `agentIds`. Returns the
+ * export's last line, or throws if `isTrusted` rejects it.
  */
 export async function fetchTimestamp(
   connection: Connection,

@@ -1,28 +1,35 @@
 /**
- * An app keeps small JSON values with its agent, in `Endpoint.values`, and several tabs may write one at once. This reads and writes their
- * rows, with compare-and-swap and a quota. The rows are in the agent's store, so they move and are deleted with it.
+ * Reads and writes the rows behind `Endpoint.values`, the small JSON values that an app keeps with its agent. Writes
+ * are subject to a quota, and use compare-and-swap because several tabs may write the same value concurrently. The rows
+ * live in the agent's store, so they are moved and deleted along with it.
  */
 import { ConclaveError } from "../rules/errors.js";
 import type { Change, Database, Key, Lookup, TableRow } from "../hosts/host.js";
 import { rowAt, rowsAfter } from "../hosts/lookups.js";
 
-/** The bytes of all values' keys and values, unless the host has a quota of its own. */
+/** The default quota for all keys and values combined. A host can set its own quota instead. */
 const VALUES_BYTES_MAX = 256 << 20;
 
-/** The most values in one page. */
+/** The maximum number of values in one page of `listValues`. */
 export const PAGE_ROWS_MAX = 64;
 
-/** See `src/store/mod.rs`. */
+/** The store table that holds the values. See `src/store/mod.rs`. */
 export const TABLE = "local";
-/** The first part of every value's key. The table also has other rows, such as those for push. */
+/**
+ * The first component of every value's row key. It separates values from the table's other rows, such as the push
+ * state.
+ */
 const SCOPE = "note";
-/** The row that counts the bytes, in decimal digits. */
+/** The key of the row that holds the total size of all values in bytes, as a decimal string. */
 const USED_KEY = ["note-bytes"];
 
-/** In place of the expected value: write whatever is stored. It is not JSON, so no value has it. */
+/**
+ * A wildcard for the `expected` argument of `writeValue`, which makes the write unconditional. It is not valid JSON, so
+ * it cannot collide with a real value.
+ */
 export const ANY = "*";
 
-/** A key, and its value as JSON text. An absent value has the empty text. */
+/** A key and its value as JSON text. The empty string represents an absent value. */
 export type RawValue = readonly [key: string, json: string];
 
 const at = (key: string): Lookup => rowAt(TABLE, [SCOPE, key]);
@@ -32,13 +39,16 @@ export const rowText = (row: TableRow | undefined): string =>
 const sizeOf = (key: string, json: string): number => (json ? bytesOf(key + json).length : 0);
 const changeOf = ([key, json]: RawValue): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
 
-/** Reads the count of bytes, and then the row that each write replaces. */
+/** Returns the lookups that a batch of writes needs: first the byte counter, then the row that each write replaces. */
 const lookupsFor = (writes: readonly RawValue[]): Lookup[] => [
   rowAt(TABLE, USED_KEY),
   ...writes.map(([key]) => at(key)),
 ];
 
-/** `found` has the row that each write replaces. */
+/**
+ * Returns the net change in stored bytes that `writes` would cause. `found` holds the existing row for each write, in
+ * the same order.
+ */
 const growthOf = (writes: readonly RawValue[], found: readonly (readonly TableRow[])[]): number =>
   writes.reduce((sum, [key, json], at) => sum + sizeOf(key, json) - sizeOf(key, rowText(found[at]?.[0])), 0);
 
@@ -49,15 +59,19 @@ export async function readValue(database: Database, key: string): Promise<string
 }
 
 /**
- * The first key that sorts after all those with a prefix. Hosts agree only on the order of ASCII, so with another last character a
- * read also touches the rows that follow.
+ * Returns the exclusive upper bound for a scan of the keys that start with `prefix`. Hosts agree only on the sort order
+ * of ASCII, so if the prefix ends in any other character this returns `undefined`, and the scan also reads the rows
+ * that follow.
  */
 function endOf(prefix: string): Key | undefined {
   const last = prefix.charCodeAt(prefix.length - 1);
   return last < 0x7f ? [SCOPE, prefix.slice(0, -1) + String.fromCharCode(last + 1)] : undefined;
 }
 
-/** Reads a page of the values with a prefix. `after` is the last key of the previous page, or empty. A short page is the last. */
+/**
+ * Reads one page of the values whose keys start with `prefix`. `after` is the last key of the previous page, or empty
+ * for the first page. A page with fewer than `PAGE_ROWS_MAX` values is the last one.
+ */
 export async function listValues(database: Database, prefix: string, after: string): Promise<RawValue[]> {
   const following = rowsAfter(TABLE, [SCOPE, after || prefix], PAGE_ROWS_MAX, endOf(prefix));
   let rows: TableRow[] = [];
@@ -69,9 +83,11 @@ export async function listValues(database: Database, prefix: string, after: stri
 }
 
 /**
- * Writes a value if it has the `expected` value, and then the `others` in the same commit. Returns its values before and after.
+ * Performs a compare-and-swap: if the stored value equals `expected`, writes the new value and `others` in one commit.
+ * Returns the value before and after the call.
  *
- * @param storeBytes Measures the whole store. `bytesMax` then limits that size, which saves a row for the counter in each commit.
+ * @param storeBytes Returns the size of the whole store. If given, `bytesMax` limits that size instead, which avoids
+ *   writing the counter row in each commit.
  * @throws {@link ConclaveError}
  */
 export async function writeValue(
@@ -102,9 +118,11 @@ export async function writeValue(
 }
 
 /**
- * Writes values and another row of their table in one commit, whatever the quota says. Of two writes to a key, the last counts.
+ * Writes a batch of values and one extra row of the same table in a single commit, ignoring the quota. If a key appears
+ * twice, the last write wins.
  *
- * @param isCounted Whether the store counts the bytes of its values. One with `storeBytes` does not.
+ * @param isCounted Whether the store keeps a byte counter for its values. A store that is measured with `storeBytes`
+ *   does not.
  */
 export function writeValues(
   database: Database,

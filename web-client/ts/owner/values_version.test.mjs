@@ -1,4 +1,5 @@
-// Which values a release opens, and how it migrates them. The tests append two invented migrations to this release's list.
+// Tests which versions of the stored values a release accepts, and how it migrates them. The tests append two fake
+// migrations to this release's list.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +27,10 @@ function storeOf(version) {
   return new MemoryDatabase().upgrade(1, [TABLE], version === undefined ? [] : [row]);
 }
 
-/** Migrates as an opening does, with a crash before the commit of that number. Returns the number of commits. */
+/**
+ * Runs the migrations as opening a store would, simulating a crash just before commit number `fatalCommit`. Returns the
+ * number of commits.
+ */
 async function migrate(database, fatalCommit) {
   let commits = 0;
   const transact = async (isWrite, ...rest) => {
@@ -60,7 +64,7 @@ test("each migration rewrites each value once and counts its bytes, whichever co
   const numbers = Array.from({ length: 100 }, (_, at) => 100 + at);
   const expected = [["old", '"kept"'], ...numbers.map((number) => [`renamed/${number}`, `"${number}!"`])];
   const bytes = expected.flat().join("").length;
-  // The version rises with the first page, so that the older release never reads a migrated value.
+  // The version is bumped together with the first page, so that the older release never reads a migrated value.
   for (const [fatalCommit, version, after] of [
     [1, RELEASED, undefined],
     [2, RELEASED + 1, "old/163"],

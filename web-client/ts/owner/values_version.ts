@@ -1,7 +1,10 @@
 /**
- * The package keeps its own state as JSON in `Endpoint.values`, and the format can change between releases. So a store records the version
- * of its values. A version that this release cannot migrate is refused before the store opens. Migrations run before any tab can read a
- * value: in pages, each in one commit with a cursor, so the next `Endpoint.open` continues after a crash.
+ * Versions and migrates the JSON state that this package keeps in `Endpoint.values`, whose format can change between
+ * releases.
+ *
+ * Each store records the version of its values, and a version that this release cannot migrate is rejected before the
+ * store opens. Migrations run before any tab can read a value. They commit one page at a time, together with a cursor,
+ * so the next `Endpoint.open` resumes after a crash.
  */
 import { ConclaveError } from "../rules/errors.js";
 import { describeError } from "../rules/util/foreign_error.js";
@@ -18,15 +21,18 @@ import { listValues, PAGE_ROWS_MAX, type RawValue, TABLE, writeValues } from "./
 
 const KEY = ["note-version"];
 
-/** The row. Every release must be able to read `version`. */
+/** The stored row that records the format version of the values. Every release must be able to read `version`. */
 interface ValuesVersion {
   readonly version: number;
-  /** Present while the migration to `version` is unfinished: the last key that it has read. */
+  /**
+   * The cursor of an unfinished migration to `version`: the last key processed. Absent once the migration is complete.
+   */
   readonly after?: string | undefined;
 }
 
 /**
- * Returns `undefined` if no opening of the store has finished yet. It has no values then.
+ * Reads the format version of a store's values. Returns `undefined` if the store has never been opened successfully, in
+ * which case it has no values.
  *
  * @throws {@link ConclaveError} `corrupt`
  */
@@ -43,10 +49,10 @@ export async function readValuesVersion(databases: Databases, store: string): Pr
   throw new ConclaveError("corrupt", "the version of the store's values is malformed");
 }
 
-/** The last version that all values have reached. */
+/** Returns the latest version to which all values have been migrated. */
 const finishedVersion = ({ version, after }: ValuesVersion): number => (after === undefined ? version : version - 1);
 
-/** Whether the values can be read as they are. */
+/** Returns whether the stored values are in this release's format and need no migration. */
 export const isCurrent = (stored: ValuesVersion | undefined): boolean =>
   stored?.version === currentValuesVersion() && stored.after === undefined;
 
@@ -71,9 +77,10 @@ export function refusalOf(stored: ValuesVersion | undefined): Refusal | undefine
 }
 
 /**
- * Gives a new store its version, or runs the migrations that are due. Check `refusalOf` first. For `isCounted`, see `writeValues`.
+ * Records the current version in a new store, or runs the pending migrations of an existing one. Check `refusalOf`
+ * first. For `isCounted`, see `writeValues`.
  *
- * @throws {@link ConclaveError} `migration-failed` or an error of the database; or the signal's reason.
+ * @throws {@link ConclaveError} `migration-failed` or a database error; or the signal's abort reason.
  */
 export async function migrateValues(
   database: Database,
@@ -95,7 +102,7 @@ export async function migrateValues(
       const writes = page.flatMap((value) => rewrite(migration, value));
       after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.[0];
       await commit(writes, { version, after });
-      // A Durable Object commits only between tasks.
+      // Yield after each page, because a Durable Object commits only between tasks.
       await nextTask();
     } while (after !== undefined);
   }

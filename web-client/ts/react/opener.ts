@@ -1,13 +1,16 @@
 /**
- * A `Session` opens and reopens the endpoint of a React app, and should know neither React nor the options of `Endpoint.open`. So this file
- * turns the props of `ConclaveProvider` into the two functions that it needs: one opens an endpoint, and one deletes its store.
+ * Adapts the props of `ConclaveProvider` to the two functions that a `Session` needs: one that opens an endpoint and
+ * one that deletes its store. This keeps `Session` independent of both React and the options of `Endpoint.open`.
  */
 import { Endpoint, type OpenOptions } from "../endpoint/endpoint.js";
 import type { StoreOptions } from "../endpoint/opening/store.js";
 import { linkedController } from "../rules/util/abort.js";
 import type { Opener } from "./session.js";
 
-/** `latest` returns the props of the last render, so that an endpoint never keeps an old `credential`. */
+/**
+ * Creates an `Opener` from the provider's props. `latest` returns the props of the most recent render, so that an
+ * endpoint never uses a stale `credential`.
+ */
 export function openerOf(first: OpenOptions, latest: () => OpenOptions): Opener {
   const credential = async (): Promise<string> => {
     const current = latest().credential ?? "";
@@ -25,7 +28,8 @@ export function openerOf(first: OpenOptions, latest: () => OpenOptions): Opener 
       };
       return Endpoint.open({ ...options, onReadable, signal: linkedController(stopped, options.signal).signal });
     },
-    // The props and the login may have changed since the opening, and must not select another agent's store.
+    // Use the options and user from the time of opening. The props and the login may have changed since, and must not
+    // select another agent's store.
     reset: (closed) => Endpoint.reset({ ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions),
   };
 }

@@ -1,5 +1,5 @@
 /**
- * All components of an app must share one endpoint. This is the React context provider that owns it, with the hooks that read it.
+ * The React context provider that owns the single endpoint shared by an app's components, and the hooks that read it.
  * `session.ts` manages the endpoint's lifecycle.
  */
 import { invalidOptions } from "../rules/errors.js";
@@ -9,35 +9,49 @@ import type { AgentAddress, UserAddress } from "../rules/types.js";
 import { openerOf } from "./opener.js";
 import { OPENING, Session, type SessionState } from "./session.js";
 
-/** The options of `Endpoint.open`, or an `endpoint` that the app opens and closes itself. */
+/**
+ * The props of `ConclaveProvider`: either the options of `Endpoint.open`, or an `endpoint` that the app opens and
+ * closes itself.
+ */
 export type ConclaveProviderProps = (OpenOptions | { readonly endpoint: Endpoint }) & { readonly children?: ReactNode };
 
 /** The result of {@link useConnection}. */
 export interface ConnectionState {
-  /** `opening` until there is an endpoint. `failed` if opening has failed, or if the endpoint has ended. A `retired` device only reads its history. */
+  /**
+   * The connection status. It is `opening` until there is an endpoint, and `failed` if opening failed or the endpoint
+   * has ended. A `retired` device can only read its history.
+   */
   readonly status: "opening" | "connecting" | "online" | "offline" | "retired" | "failed";
-  /** Why it has failed, is retired, or is `offline` for lack of storage. If the error is `retryable`, the endpoint opens again by itself. */
+  /**
+   * The reason why the status is `failed` or `retired`, or is `offline` because storage is full. If the error is
+   * `retryable`, the endpoint reopens automatically.
+   */
   readonly error: Error | undefined;
-  /** This agent, once it is open. */
+  /** This agent's address, once the endpoint is open. */
   readonly address: AgentAddress | undefined;
   /** This agent's user, if it has one. */
   readonly user: UserAddress | undefined;
-  /** Opens again after a failure. */
+  /** Reopens the endpoint after a failure. */
   retry(): void;
-  /** Deletes this agent with its history, as `Endpoint.reset` does, and opens a new device. The agent's other tabs must be closed. */
+  /**
+   * Deletes this agent and its history, as `Endpoint.reset` does, and opens a new device. The agent's other tabs must
+   * be closed first.
+   */
   reset(): Promise<void>;
 }
 
 const SessionContext = /* @__PURE__ */ createContext<Session | undefined>(undefined);
 
 /**
- * Opens an endpoint while it is mounted. Its children always render, also on a server, where nothing is opened.
+ * Opens an endpoint for its descendants, and keeps it open while mounted. Its children always render, even on a server,
+ * where no endpoint is opened.
  *
- * It opens another endpoint when a prop that selects the agent changes: `url`, `backend`, `name`, `user`, `store`, `storageName` or `readOnly`.
- * The latest `credential` is always used. When another user logs in, change `user` or the provider's `key`.
+ * It opens a new endpoint when a prop that selects the agent changes: `url`, `backend`, `name`, `user`, `store`,
+ * `storageName` or `readOnly`. The latest `credential` is always used. When another user logs in, change `user` or the
+ * provider's `key`.
  *
- * It works in `StrictMode` and across hot reloads. While a login has expired, the status is `offline`, and the provider keeps
- * trying.
+ * It works in `StrictMode` and across hot reloads. If the login expires, the status becomes `offline` and the provider
+ * keeps retrying.
  *
  * @example
  * ```tsx
@@ -65,7 +79,7 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   return <SessionContext.Provider value={session}>{props.children}</SessionContext.Provider>;
 }
 
-/** The provider's session, without a subscription to its state. @internal */
+/** Returns the provider's session without subscribing to its state. @internal */
 export function useProvidedSession(): Session {
   const session = useContext(SessionContext);
   if (session === undefined) throw invalidOptions("this hook needs a <ConclaveProvider> above it");
@@ -83,17 +97,20 @@ export function useSession<T>(select: (state: SessionState) => T): [T, Session] 
   return [selected, session];
 }
 
-/** Returns the provider's endpoint, for what the other hooks do not cover. It is `undefined` while none is open, and {@link useConnection} says why. */
+/**
+ * Returns the provider's endpoint, for anything that the other hooks do not cover. Returns `undefined` while no
+ * endpoint is open; {@link useConnection} reports why.
+ */
 export function useEndpoint(): Endpoint | undefined {
   return useSession(({ endpoint }) => endpoint)[0];
 }
 
-/** The provider's endpoint, also while its store is still being checked. @internal */
+/** Returns the provider's endpoint, even while its store is still being checked. @internal */
 export function useReadable(): Endpoint | undefined {
   return useSession((state) => (state.status === "opening" ? state.early : state.endpoint))[0];
 }
 
-/** Returns whether the endpoint is open and online, and who it is. */
+/** Returns the endpoint's connection status and identity, with functions to retry or reset it. */
 export function useConnection(): ConnectionState {
   const [state, { retry, reset }] = useSession((whole) => whole);
   return useMemo(() => {

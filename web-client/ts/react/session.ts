@@ -1,7 +1,7 @@
 /**
- * React mounts and unmounts at will, while an endpoint opens slowly and can fail. So its lifecycle is an observable state machine that does
- * not depend on React. It opens the endpoint, reports its connection status, and reopens it with exponential backoff after a retryable
- * failure. Start at `#run`.
+ * The endpoint's lifecycle, as an observable state machine. It is independent of React, because React mounts and
+ * unmounts at will, whereas an endpoint opens slowly and can fail. A session opens the endpoint, reports its connection
+ * status, and reopens it with exponential backoff after a retryable failure. Start at `#run`.
  */
 import { closingOf } from "../endpoint/closing.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -25,10 +25,13 @@ export type SessionState =
 
 export const OPENING: SessionState = { status: "opening" };
 
-/** Where a session gets its endpoint. */
+/** The functions with which a session opens its endpoint and deletes its store. */
 export interface Opener {
   open(signal: AbortSignal, onReadable: (endpoint: Endpoint) => void): Promise<Endpoint>;
-  /** Deletes the store of `closed`, or the one that could not be opened. Absent if the app owns the endpoint, and closes it itself. */
+  /**
+   * Deletes the store of `closed` or, if that is `undefined`, the store that failed to open. Absent if the app owns the
+   * endpoint and closes it itself.
+   */
   reset?(closed: Endpoint | undefined): Promise<void>;
 }
 
@@ -36,11 +39,16 @@ export class Session {
   readonly #opener: Opener;
   readonly #listeners = new Set<() => void>();
   #state = OPENING;
-  /** Ends the current attempt, or the pause before it. `undefined` while the session is stopped. */
+  /**
+   * Cancels the current attempt to open the endpoint, or the delay before it. `undefined` while the session is stopped.
+   */
   #cancel: (() => void) | undefined;
-  /** The failed attempts since the last one that has opened. */
+  /** The number of failed attempts since the endpoint last opened successfully. */
   #failures = 0;
-  /** What the last attempt opened. It stays after its end, because another user may be logged in by the time of a reset. */
+  /**
+   * The endpoint opened by the last attempt. It is kept after closing so that a reset deletes the right store, even if
+   * another user has logged in by then.
+   */
   #opened: Endpoint | undefined;
   #lastAddress: AgentAddress | undefined;
   #resetting: Promise<void> | undefined;
@@ -49,7 +57,10 @@ export class Session {
     this.#opener = opener;
   }
 
-  /** The agent that was open or readable last. It stays after a failure, but not after a reset. */
+  /**
+   * The address of the agent that was most recently open or readable. It is kept after a failure, but cleared by a
+   * reset.
+   */
   get lastAddress(): AgentAddress | undefined {
     return this.#lastAddress;
   }
@@ -65,19 +76,22 @@ export class Session {
     return () => void this.#listeners.delete(listener);
   };
 
-  /** Opens the endpoint, in a later task: StrictMode starts, stops and starts at once, and must open it only once. */
+  /**
+   * Schedules the endpoint to open in a later task. StrictMode calls start, stop and start in immediate succession, and
+   * the endpoint must open only once.
+   */
   start(): void {
     this.#openAfter(0);
   }
 
-  /** Closes the endpoint, also one that is still opening. The session can be started again. */
+  /** Closes the endpoint, even if it is still opening. The session can be started again. */
   stop(): void {
     this.#cancel?.();
     this.#cancel = undefined;
     this.#set(OPENING);
   }
 
-  /** Resolves with the endpoint when its opening has ended, or rejects with the failure. */
+  /** Resolves with the endpoint once it has opened, or rejects if the session has failed. */
   async whenOpen(): Promise<Endpoint> {
     while (this.#state.status === "opening") {
       await new Promise<void>((resolve) => {
@@ -88,14 +102,17 @@ export class Session {
     return this.#state.endpoint;
   }
 
-  /** Opens again after a failure. */
+  /** Reopens the endpoint after a failure. */
   readonly retry = (): void => {
     if (this.#state.status !== "failed") return;
     this.#set(OPENING);
     this.start();
   };
 
-  /** Deletes the store, and opens a new one unless the session is stopped. If the store cannot be deleted, it is opened again. */
+  /**
+   * Deletes the store, and opens a new one unless the session is stopped. If deletion fails, the existing store is
+   * reopened.
+   */
   readonly reset = (): Promise<void> =>
     (this.#resetting ??= this.#reset().finally(() => (this.#resetting = undefined)));
 
@@ -133,13 +150,16 @@ export class Session {
     this.#openAfter(backoffMs(RETRY_MS, ++this.#failures));
   }
 
-  /** Follows the endpoint until the signal aborts or the endpoint ends. Returns the reason for its end. */
+  /**
+   * Opens the endpoint and tracks its connection status until the signal aborts or the endpoint ends. Returns the
+   * reason why it ended.
+   */
   async #use(signal: AbortSignal): Promise<unknown> {
     this.#opened = undefined;
     const endpoint = await this.#opener.open(signal, (early) => {
       if (signal.aborted) return;
       this.#opened = early;
-      // A retry keeps its error on the page, because it may fail again.
+      // During an automatic retry, keep showing the previous error, because this attempt may fail too.
       if (this.#state.status === "opening") this.#set({ status: "opening", early });
     });
     if (!signal.aborted) this.#opened = endpoint;

@@ -1,4 +1,7 @@
-/** A component must render again when a post arrives. These hooks subscribe it to the list of conversations, or to the view of one. */
+/**
+ * Hooks that subscribe a component to the conversation list or to the view of one conversation, so that it re-renders
+ * when a post arrives.
+ */
 import { useEffect, useMemo } from "react";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
@@ -10,24 +13,33 @@ import type { ConversationActions, ConversationsOptions, ConversationView } from
 import { useReadable } from "./provider.js";
 import { useLive } from "./use_live.js";
 
-/** How to use a conversation. */
+/** Options for `useConversation`. */
 export interface UseConversationOptions {
-  /** Marks the rendered rows as read whenever the page is visible. It first loads older unread posts, up to 500 rows. */
+  /**
+   * Whether to mark the rendered rows as read whenever the page is visible. Older unread posts are loaded first, up to
+   * 500 rows.
+   */
   readonly markRead?: boolean;
 }
 
-/** Another member chooses how many unread posts there are. */
+/**
+ * The maximum number of rows that `markRead` loads automatically. A limit is needed because other members control how
+ * many unread posts there are.
+ */
 const UNREAD_ROWS_MAX = 500;
 
 const checkOptions = /* @__PURE__ */ optionCheck<UseConversationOptions>({ markRead: true });
 
-/** Returns the conversations, the newest first, and after them those from strangers. */
+/** Returns the list of conversations, newest first, with conversations from strangers at the end. */
 export function useConversations(options: ConversationsOptions = {}): ConversationsSnapshot {
   const endpoint = useReadable();
   return useLive(endpoint && conversations(endpoint, options), LOADING_LIST);
 }
 
-/** The actions of a component that has rendered these rows. */
+/**
+ * Binds the view's actions to `rows`, the rows that the component has rendered, so that `send` and `markRead` treat
+ * those rows as seen by default.
+ */
 function actionsOf(
   view: ConversationView | undefined,
   rows: readonly Row[],
@@ -53,8 +65,9 @@ function actionsOf(
 }
 
 /**
- * Returns a conversation's rows, and what a person can do in it. `send` and `markRead` take the rows of this render as shown.
- * An invalid address is reported in `error`. Without an address, and on a server, the conversation stays loading.
+ * Returns a conversation's rows and the actions that the user can take in it. `send` and `markRead` assume that the
+ * user has seen the rows of the current render. An invalid address is reported in `error`. Without an address, and
+ * during server rendering, the conversation stays in the loading state.
  *
  * @example
  * ```tsx
@@ -81,9 +94,9 @@ export function useConversation(
   const mustLoadUnread = snapshot.gap === "unread" && snapshot.rows.length < UNREAD_ROWS_MAX;
   useEffect(() => {
     if (!isDue || endpoint === undefined) return undefined;
-    // `markRead` covers the older pages too, so their unread posts must get rows first.
+    // `markRead` also marks older pages as read, so their unread posts must be loaded first.
     if (mustLoadUnread) return void actions.loadOlder();
-    // After a failure the rows stay unread, which the app shows.
+    // Logging a failure is enough, because the app still shows the rows as unread.
     const mark = (): void =>
       void (document.hidden || actions.markRead().catch(endpoint.log.onFailure("marking posts as read")));
     mark();

@@ -1,6 +1,6 @@
 /**
- * A person must be able to notice a strange device, and retire it. This hook lists her devices. No event reports a new one, so it polls the
- * Registry while it is mounted.
+ * A hook that lists the user's devices, so that the user can spot an unfamiliar one and retire it. No event reports a
+ * new device, so the hook polls the Registry while it is mounted.
  */
 import { invalidOptions } from "../rules/errors.js";
 import { useMemo } from "react";
@@ -14,22 +14,25 @@ import { listDevices, watchDevices } from "../app/devices.js";
 import { useEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
 
-/** While the list is shown, the Registry is asked this often. */
+/** The interval at which the Registry is polled while the device list is shown. */
 const LOOKUP_EVERY_MS = 60_000;
-/** Younger answers are used as they are, so a screen that has just opened shows a device that has just signed in. */
+/**
+ * The maximum age of a cached device list. It is short so that a newly opened screen includes a device that has only
+ * just signed in.
+ */
 const MAX_AGE_MS = 2_000;
 
-/** A device of the own user. */
+/** One of the current user's devices. */
 export interface OwnDevice extends Device {
-  /** Whether it is the device that shows the list. */
+  /** Whether this is the device that the app is running on. */
   readonly isCurrent: boolean;
 }
 
-/** The result of {@link useDevices}. It also has an `error` if the endpoint has no user. */
+/** The result of {@link useDevices}. `error` is also set if the endpoint has no user. */
 export interface DevicesState extends LoadState {
-  /** Oldest first; `undefined` until they are known. */
+  /** The user's devices, oldest first, or `undefined` until they have loaded. */
   readonly devices: readonly OwnDevice[] | undefined;
-  /** Ends a device for good. See {@link app!retireDevice retireDevice}. */
+  /** Permanently revokes a device. See {@link app!retireDevice retireDevice}. */
   retire(device: AgentAddress): Promise<void>;
 }
 
@@ -63,7 +66,7 @@ export function useDevices(): DevicesState {
   const listing = useLive(live, UNKNOWN);
   return useMemo(() => {
     const retire = async (device: AgentAddress): Promise<void> => {
-      // `retireDevice` would take a missing argument for this device.
+      // Without an argument, `retireDevice` would retire the current device.
       if (endpoint === undefined || device === undefined)
         throw invalidOptions("pass the `agent` of one of the listed `devices`");
       await retireDevice(endpoint, device);

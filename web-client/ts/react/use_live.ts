@@ -1,6 +1,6 @@
 /**
- * Every hook that follows a `Live` value must also work on a server, before the endpoint has opened, and when it cannot be opened. They
- * share this one, and the lint keeps out a hook that subscribes by itself.
+ * The shared hook for subscribing to a `Live` value. It handles server rendering, an endpoint that is not open yet and
+ * one that has failed to open. A lint rule stops other hooks from subscribing directly.
  */
 import { useMemo, useSyncExternalStore } from "react";
 import { type Live, withError } from "../conversations/live.js";
@@ -10,10 +10,11 @@ import { useSession } from "./provider.js";
 const subscribeToNothing = () => () => undefined;
 
 /**
- * Returns the latest snapshot of a live value, for a hook of your own. On a server or without a value, it returns `initial`. If the
- * provider's endpoint has failed, it returns `initial` with that `error`.
+ * Subscribes to a live value and returns its latest snapshot, for use in custom hooks. Returns `initial` during server
+ * rendering or if `live` is `undefined`. If the provider's endpoint has failed, returns `initial` with `error` set to
+ * the cause.
  *
- * Keep the identity of both arguments between renders.
+ * Both arguments must keep a stable identity between renders.
  */
 export function useLive<T extends LoadState>(live: Live<T> | undefined, initial: T): T {
   const [failure] = useSession(({ status, error }) => (status === "failed" ? error : undefined));

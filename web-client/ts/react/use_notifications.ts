@@ -1,6 +1,6 @@
 /**
- * To be notified while no tab is open, a page must get a permission, register a service worker and enable push, and repeat the last two
- * at each visit. This hook takes those steps.
+ * A hook that sets up push notifications. To receive them while no tab is open, a page must obtain permission, register
+ * a service worker and enable push, and must repeat the last two steps on every visit.
  */
 import { useEffect, useRef, useState } from "react";
 import type { Endpoint } from "../endpoint/endpoint.js";
@@ -10,32 +10,47 @@ import { optionCheck } from "../rules/util/options.js";
 import { useConnection, useEndpoint, useProvidedSession } from "./provider.js";
 import { useStableCallback } from "./use_stable_callback.js";
 
-/** How to notify. */
+/** Options for `useNotifications`. */
 export interface NotificationsOptions extends PushOptions {
-  /** The title of the notification that shows until the post is read. The default is "New message". */
+  /**
+   * The placeholder title that a notification shows until its post has been fetched and decrypted. The default is "New
+   * message".
+   */
   readonly title?: string;
-  /** The page that a click on a notification opens. The default is the current one, without its query, which may hold a secret. */
+  /**
+   * The page to open when a notification is clicked. The default is the current page without its query string, which
+   * may contain a secret.
+   */
   readonly navigate?: string;
 }
 
 /** The result of {@link useNotifications}. */
 export interface NotificationsState {
-  /** `unavailable` until the endpoint is open, and in a browser without Web Push. On iOS, only an app on the Home Screen has that. */
+  /**
+   * Whether notifications are turned on. The status is `unavailable` until the endpoint is open, and in browsers
+   * without Web Push. On iOS, only apps added to the Home Screen support Web Push.
+   */
   readonly status: "unavailable" | "off" | "on";
-  /** Why the endpoint cannot be opened, or why the notifications of an earlier visit could not be renewed. */
+  /**
+   * The error that prevented the endpoint from opening, or that prevented the push subscription of an earlier visit
+   * from being renewed.
+   */
   readonly error: Error | undefined;
   /**
-   * Asks for the permission, and turns the notifications on. Call it from a click.
+   * Requests permission and turns notifications on. Call it from a click handler.
    *
-   * @throws {@link client!ConclaveError ConclaveError} `permission-denied` if the person refuses, `module-unavailable` if the service
-   * worker does not start, or the errors of `Endpoint.enablePush`.
+   * @throws {@link client!ConclaveError ConclaveError} `permission-denied` if the user refuses, `module-unavailable` if
+   *   the service worker does not start, or any error of `Endpoint.enablePush`.
    */
   enable(): Promise<void>;
-  /** Turns the notifications off, once the endpoint is open. Call it before a logout too, or the browser goes on notifying whoever uses it next. */
+  /**
+   * Waits for the endpoint to open, then turns notifications off. Also call it before logging out, or the browser will
+   * keep showing notifications to whoever uses it next.
+   */
   disable(): Promise<void>;
 }
 
-/** How the last change on this page has ended. */
+/** The outcome of this page's latest attempt to enable, renew or disable notifications. */
 interface Attempt {
   readonly endpoint: Endpoint;
   readonly status: "on" | "off";
@@ -51,7 +66,10 @@ const checkOptions = /* @__PURE__ */ optionCheck<NotificationsOptions>({
 const notAllowed = (): ConclaveError =>
   new ConclaveError("permission-denied", "Allow notifications for this site in your browser's settings.");
 
-/** `navigator.serviceWorker.ready` would wait for ever, unless the worker's scope includes the page. */
+/**
+ * Registers the service worker and waits until it is active. `navigator.serviceWorker.ready` is unsuitable because it
+ * never resolves if the page is outside the worker's scope.
+ */
 async function register(script: string): Promise<ServiceWorkerRegistration> {
   const failure = (cause?: unknown) =>
     new ConclaveError("module-unavailable", `the service worker ${script} does not start`, { cause });
@@ -67,8 +85,9 @@ async function register(script: string): Promise<ServiceWorkerRegistration> {
 }
 
 /**
- * Notifies the person of new posts on this device, also while no tab is open. The device remembers the choice. A click on a notification
- * opens the page `navigate`, where {@link useSelectedConversation} selects the post's conversation.
+ * Notifies the user of new posts on this device, even while no tab is open. The device remembers whether notifications
+ * are on. Clicking a notification opens the page given in `navigate`, where {@link useSelectedConversation} selects the
+ * post's conversation.
  *
  * @example
  * ```tsx
@@ -77,8 +96,8 @@ async function register(script: string): Promise<ServiceWorkerRegistration> {
  * const { status, enable } = useNotifications(serviceWorker);
  * ```
  *
- * @param serviceWorker - the address of a module that calls {@link service-worker!listenForPush listenForPush}. It may be in any folder of
- * the page's origin. It replaces another service worker from the same folder.
+ * @param serviceWorker - the URL of a module that calls {@link service-worker!listenForPush listenForPush}. It can be
+ *   in any folder on the page's origin, and replaces any other service worker registered from the same folder.
  */
 export function useNotifications(serviceWorker: string | URL, options: NotificationsOptions = {}): NotificationsState {
   checkOptions(options);
@@ -99,19 +118,20 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
 
   const script = String(serviceWorker);
   const renew = useStableCallback(async (open: Endpoint) => {
-    // Subscribing would ask for the permission, without a click.
+    // Subscribing without permission would prompt for it outside a user gesture.
     if (Notification.permission !== "granted") throw notAllowed();
     const registration = await register(script);
-    // A sign-out may have turned them off meanwhile.
+    // A sign-out may have turned notifications off in the meantime.
     if (open.state.push) await subscribe(open, registration);
   });
 
-  // Since the last visit, a new build may have renamed the script, or the person may have withdrawn the permission.
+  // Renew the push subscription, because since the last visit a new build may have renamed the script, or the user may
+  // have revoked the permission.
   useEffect(() => {
     if (!available?.state.push) return undefined;
     const renewed = renewal.current.then(() => renew(available));
     renewal.current = renewed.catch((error: Error) => {
-      // The earlier subscription goes on, and the next visit renews it.
+      // After a transient failure the existing subscription stays active, and the next visit retries.
       if (error instanceof ConclaveError && error.retryable)
         available.log.onFailure("renewing the notifications")(error);
       else setLast({ endpoint: available, status: "off", error });
@@ -130,7 +150,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
     },
     async disable() {
       const open = await session.whenOpen();
-      // A renewal that ends later would turn them on again.
+      // Wait for any renewal in flight, which would otherwise turn notifications back on.
       await renewal.current;
       await open.disablePush();
       setLast({ endpoint: open, status: "off" });

@@ -1,22 +1,27 @@
 /**
- * A reload, the Back button and a click on a notification must all lead to the right conversation. So this hook keeps the selected one in
- * the page's fragment, in the form that `notifications/tray.ts` links to.
+ * A hook that keeps the selected conversation in the URL fragment, so that reloading, the Back button and clicking a
+ * notification all lead to the right conversation. The format matches the links that `notifications/tray.ts` creates.
  */
 import { useEffect, useState } from "react";
 import type { Address, Party } from "../rules/types.js";
 import { addressWith } from "../app/address_with.js";
 import { useProvidedSession } from "./provider.js";
 
-/** The result of {@link useSelectedConversation}. The functions need no `this`. */
+/** The result of {@link useSelectedConversation}. Its functions do not use `this`, so they can be destructured. */
 export interface SelectedConversation {
-  /** `undefined` if none is selected, and during the first render. A link can have any text here: a view reports an invalid or foreign one. */
+  /**
+   * The address of the selected conversation, or `undefined` if there is no selection and during the first render. It
+   * comes unvalidated from the URL: the conversation's view reports an error if the address is invalid or this endpoint
+   * is not a member.
+   */
   readonly address: Address | undefined;
-  /** Selects a conversation, or none. */
+  /** Selects a conversation, or clears the selection if `address` is `undefined`. */
   select(address: Address | undefined): void;
   /**
-   * Selects the conversation with these users and agents, which may be a new one.
+   * Selects the conversation with the given users and agents, which need not exist yet. Waits for the endpoint to open
+   * first.
    *
-   * @throws the errors of {@link app!addressWith addressWith}, or that of the endpoint's opening, for which it waits.
+   * @throws any error of {@link app!addressWith addressWith}, or the error that prevented the endpoint from opening.
    */
   selectWith(members: readonly Party[]): Promise<void>;
 }
@@ -29,8 +34,8 @@ function select(address: Address | undefined): void {
 }
 
 /**
- * Returns the conversation that the page's address names, as in `/#conversation=agent%3Ashop`. If your router uses the fragment, keep the
- * address in that router instead.
+ * Returns the conversation selected in the page's URL, as in `/#conversation=agent%3Ashop`. If your router already uses
+ * the fragment, keep the conversation's address in the router instead.
  *
  * @example
  * ```tsx

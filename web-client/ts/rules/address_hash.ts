@@ -1,4 +1,7 @@
-/** A group's address is too long for a key in `Endpoint.values`. So such a key has this hash of it. */
+/**
+ * Hashes a conversation's address for use in `Endpoint.values` keys, because a group's address is too long to be a key
+ * itself.
+ */
 import type { Address } from "./types.js";
 import { toBase64url } from "./util/base64url.js";
 

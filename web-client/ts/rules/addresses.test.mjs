@@ -1,4 +1,4 @@
-// Which texts are a user's address.
+// Tests which strings are valid user addresses.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,20 +1,24 @@
 /**
- * Views store entries for each conversation in `Endpoint.values`. `Endpoint.forget` must delete them, and cannot import that
- * code. So the prefixes of their keys are here. `conversations/rules/value_key.ts` makes the key of any conversation.
+ * The key prefixes under which views store per-conversation entries in `Endpoint.values`. They are defined here because
+ * `Endpoint.forget` must delete those entries but cannot import the view code. `conversations/rules/value_key.ts`
+ * builds the full key for any conversation.
  */
 import type { AgentAddress } from "./types.js";
 
-/** The hashes of the posts that were read before they were certified. */
+/** The key prefix for the hashes of posts that were read before they were certified. */
 export const SEEN = "conversations/seen/";
-/** The entries of a `Recollection`. */
+/** The key prefix for the entries of a `Recollection`, which records the uncertified posts that a view has shown. */
 export const RECOLLECTION = "conversations/shown/";
-/** The conversation's position in the list: a `Latest`. */
+/** The key prefix for a conversation's position in the conversation list, stored as a `Latest`. */
 export const LATEST = "conversations/latest/";
-/** The unsent text in the chat's message field: a `SavedDraft`. */
+/** The key prefix for the unsent text in the chat's message field, stored as a `SavedDraft`. */
 export const DRAFT = "conversations/draft/";
 
 const PREFIXES = [SEEN, RECOLLECTION, LATEST, DRAFT] as const;
 export type KeyPrefix = (typeof PREFIXES)[number];
 
-/** An agent's address always fits into a key, so the main entry point needs no hash function. */
+/**
+ * Returns all `Endpoint.values` keys that views use for the direct conversation with `agent`. An agent's address always
+ * fits in a key unhashed, so the main entry point does not need the hash function.
+ */
 export const allKeysOf = (agent: AgentAddress): string[] => PREFIXES.map((prefix) => prefix + agent);

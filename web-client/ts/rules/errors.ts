@@ -1,9 +1,11 @@
 /**
- * Every error of this package is a {@link ConclaveError}. Its `code` gives the reason. Codes are stable; messages are for people and may change.
+ * Every error thrown by this package is a {@link ConclaveError}, whose `code` identifies the cause. Codes are stable,
+ * whereas messages are meant for people and may change.
  *
- * After an error has ended an endpoint, every new call on it rejects with that error's code and message.
+ * Once an error has stopped an endpoint, every later call on it rejects with that error's code and message.
  *
- * One exception: an operation cancelled by its `AbortSignal` rejects with the signal's reason, as `fetch` does.
+ * The one exception is an operation cancelled through its `AbortSignal`, which rejects with the signal's reason, as
+ * `fetch` does.
  */
 import type { ErrorCode, PublishErrorReason } from "./error_codes.js";
 
@@ -17,7 +19,7 @@ export interface ConclaveErrorOptions {
   readonly cause?: unknown;
 }
 
-/** An error of this package. Check its `code`. */
+/** The error type thrown by this package. Check its `code` to identify the cause. */
 export class ConclaveError extends Error {
   override readonly name: string = "ConclaveError";
   /** The reason, as a stable code for programs to check. */
@@ -32,12 +34,13 @@ export class ConclaveError extends Error {
   }
 }
 
-/** `Backend.publish` failed. */
+/** The error thrown when `Backend.publish` fails. */
 export class PublishError extends ConclaveError {
   override readonly name = "PublishError";
   /**
-   * True if the publish certainly stored nothing. If false, it may have stored everything. Publish the same envelopes
-   * again or call `Backend.settle` to find out, before you publish a different envelope for the same message.
+   * Whether the publish is known to have stored nothing. If `false`, it may have stored everything: find out by
+   * publishing the same envelopes again or calling `Backend.settle` before you publish a different envelope for the
+   * same message.
    */
   readonly isRefused: boolean;
   /** Why the publish was rejected, if the deployment gave a reason. */
@@ -61,14 +64,17 @@ export class PublishError extends ConclaveError {
   }
 }
 
-/** The error for an argument or option that is unknown, missing or malformed. */
+/** Creates the error for an argument or option that is unknown, missing or malformed. */
 export const invalidOptions = (message: string): ConclaveError => new ConclaveError("invalid-options", message);
 
-/** The error for a browser whose quota is used up. Chromium's own has no message. */
+/**
+ * Creates the error for an exhausted browser storage quota. It supplies a message because Chromium's own error has
+ * none.
+ */
 export const storageFull = (cause?: unknown): ConclaveError =>
   new ConclaveError("quota-exceeded", "the browser's storage for this site is full", { cause, retryable: true });
 
-/** Whether `thrown` is a {@link ConclaveError} with one of these codes. */
+/** Returns whether `thrown` is a {@link ConclaveError} with one of the given codes. */
 export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is ConclaveError {
   return thrown instanceof ConclaveError && codes.includes(thrown.code);
 }

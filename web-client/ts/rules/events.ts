@@ -1,6 +1,5 @@
 /**
- * A page must follow its endpoint without polling. These are the events that an open endpoint reports: changes of its status, and writes to
- * its store.
+ * The events that an open endpoint emits for status changes and store writes, so that a page does not need to poll.
  *
  * *Router* is the specification's name for the backend. It gets a new *instance* when it is restored from a backup.
  */
@@ -8,9 +7,9 @@ import type { ErrorCode } from "./errors.js";
 import type { Address, AgentAddress, ConversationState, Post } from "./types.js";
 
 /**
- * A change, distinguished by `kind`. A status event has the full state of its subject (the connection, the storage, one
- * conversation, one post) and replaces the previous event for it. A new reader gets the current state first. An event about
- * a write to the store only says what to read again.
+ * An event emitted by an endpoint, distinguished by `kind`. A status event carries the full state of its subject (the
+ * connection, the storage, one conversation or one post) and supersedes the previous event for that subject. A new
+ * subscriber receives the current state first. An event about a store write only indicates what to re-read.
  */
 export type EndpointEvent =
   | ConnectionEvent
@@ -34,27 +33,30 @@ export type EndpointEvent =
 export interface ConnectionEvent {
   readonly kind: "connection";
   readonly state: "connecting" | "online" | "offline";
-  /** When this state began, in milliseconds since the epoch. */
+  /** When the connection entered this state, in milliseconds since the epoch. */
   readonly since: number;
-  /** A human-readable reason for being offline; otherwise `null`. */
+  /** A human-readable reason for being offline, or `null` in the other states. */
   readonly detail: string | null;
   /**
-   * The time of the next automatic retry, in milliseconds since the epoch; `null` unless offline, and for a retired device. The endpoint also
-   * retries immediately when the browser comes online or the page becomes visible.
+   * The time of the next automatic retry, in milliseconds since the epoch, or `null` if the endpoint is not offline or
+   * the device is retired. The endpoint also retries immediately when the browser comes online or the page becomes
+   * visible.
    */
   readonly nextAttemptAt: number | null;
-  /** Present if the agent is a retired device. It is then offline for good, and its history stays readable. */
+  /**
+   * Present if the agent is a retired device. The endpoint is then permanently offline, but its history stays readable.
+   */
   readonly isRetired?: true;
-  /** Present if the endpoint was opened with `readOnly`. It is then offline for good. */
+  /** Present if the endpoint was opened with `readOnly`, in which case it is permanently offline. */
   readonly isReadOnly?: true;
   /**
-   * Present while the browser's storage has no room for the endpoint's work. It is then offline, and calls fail with `quota-exceeded`.
-   * It tries again at `nextAttemptAt`, and goes on by itself.
+   * Present while the browser's storage is too full for the endpoint to work. The endpoint is then offline, and calls
+   * fail with `quota-exceeded`. It retries at `nextAttemptAt` and resumes automatically once there is space.
    */
   readonly isStorageFull?: true;
 }
 
-/** A conversation became known, or changed its state. */
+/** Reports that the endpoint has learned of a conversation, or that a conversation's state has changed. */
 export interface ConversationEvent {
   readonly kind: "conversation";
   readonly address: Address;
@@ -64,40 +66,56 @@ export interface ConversationEvent {
 }
 
 /**
- * A name has shown another key than before. An honest Registry never gives a name a second key, so one of them belongs to an
- * impostor. Warn the user. The event comes before the first message under the new key, and again at every opening.
+ * Reports that a name has appeared with a different key than before. An honest Registry never assigns a second key to a
+ * name, so one of the keys belongs to an impostor and you should warn the user. The event is emitted before the first
+ * message signed with the new key, and again whenever the endpoint opens.
  */
 export interface KeyChangeEvent {
   readonly kind: "key-change";
   readonly address: AgentAddress;
-  /** The thumbprint URIs of all keys that this name has shown: at least two. */
+  /** The thumbprint URIs of all keys seen for this name. There are at least two. */
   readonly keys: readonly string[];
 }
 
-/** The deployment refuses this agent's calls at a rate limit or a budget. The endpoint waits and retries, and loses no post. */
+/**
+ * Reports that the deployment is rejecting this agent's calls because of a rate limit or a budget. The endpoint waits
+ * and retries, so no post is lost.
+ */
 export interface LimitEvent {
   readonly kind: "limit";
-  /** The limit's name in `docs/limits.md`, such as `storage` or `transfer`; `unknown` if the deployment names none. */
+  /**
+   * The limit's name in `docs/limits.md`, such as `storage` or `transfer`, or `unknown` if the deployment does not
+   * specify one.
+   */
   readonly category: string;
-  /** When the deployment will have room, in milliseconds since the epoch; `null` when no call waits for this limit any more. */
+  /**
+   * When the deployment will accept calls again, in milliseconds since the epoch, or `null` once no call is waiting on
+   * this limit.
+   */
   readonly retryAt: number | null;
 }
 
-/** Whether the deployment wakes this agent while it is closed; see `Endpoint.enablePush`. */
+/**
+ * Reports whether push is enabled, so that the deployment can wake this agent while it is closed. See
+ * `Endpoint.enablePush`.
+ */
 export interface PushStateEvent {
   readonly kind: "push";
-  /** `failed` lasts until a retry succeeds. After a code that is final, it lasts until the app enables or disables push. */
+  /**
+   * The state of push delivery. `failed` lasts until a retry succeeds or, if `code` is final, until the app enables or
+   * disables push.
+   */
   readonly state: "on" | "off" | "failed";
   /**
-   * Why it has failed; otherwise `null`.
+   * The reason why push has failed, or `null` if it has not.
    *
-   * - `network-unavailable`: the endpoint tries again.
-   * - `target-gone`: a webhook is registered again. An open page subscribes again, if notifications are still allowed.
-   * - `resource-exhausted`: the deployment takes no more subscriptions, so some conversations wake nobody.
-   * - `unimplemented` and `invalid-argument` are final. An earlier target may still get pushes.
+   * - `network-unavailable`: the endpoint retries.
+   * - `target-gone`: a webhook is re-registered. An open page resubscribes if notifications are still allowed.
+   * - `resource-exhausted`: the deployment accepts no more subscriptions, so some conversations trigger no push.
+   * - `unimplemented` and `invalid-argument` are final. A previous target may still receive pushes.
    */
   readonly code: ErrorCode | null;
-  /** The same in words for people. */
+  /** A human-readable reason why push has failed, or `null` if it has not. */
   readonly detail: string | null;
 }
 
@@ -105,7 +123,7 @@ export interface PushStateEvent {
 export interface RecoveryEvent {
   readonly kind: "recovery";
   readonly address: Address;
-  /** `null` when it has recovered. */
+  /** What the recovery is waiting for, or `null` once the conversation has recovered. */
   readonly waits: RecoveryWait | null;
 }
 
@@ -118,147 +136,172 @@ export interface RecoveryWait {
     | "catch-up"
     /** Waiting for all other members, because one of them may know that this recovery already finished. */
     | "every-member"
-    /** Waiting for enough votes to continue under the deployment's new Router instance. */
+    /**
+     * Waiting for enough votes to re-anchor, that is, to continue under the deployment's new Router instance after a
+     * restore.
+     */
     | "reanchor"
-    /** Waiting for enough members to confirm an interrupted post, which is finished first. */
+    /** Waiting for enough members to confirm an interrupted post, which must be certified first. */
     | "staged-successor";
-  /** How many members have answered or voted, including this agent if it votes. */
+  /** The number of members that have responded or voted, including this agent if it votes. */
   readonly heard: number;
-  /** How many answers or votes are required. */
+  /** The number of responses or votes required. */
   readonly needed: number;
   /** The members that have not responded. Not all of them may be needed. */
   readonly missing: readonly AgentAddress[];
   /** The number of automatic retries left. */
   readonly retriesLeft: number;
-  /** Automatic retries have stopped. Recovery resumes when a member returns, a post is sent, or on reconnect. */
+  /**
+   * Whether automatic retries have stopped. Recovery resumes when a member returns, a post is sent or the endpoint
+   * reconnects.
+   */
   readonly paused: boolean;
   /** A human-readable reason for the recovery. */
   readonly detail: string;
 }
 
 /**
- * This agent refused a forged or invalid message, or dropped a notice that differs from its post, and the history is unchanged. Whoever sent it has the conversation's secret. The
- * event names nobody, because a forger can claim any name. It is not kept in {@link EndpointState}.
+ * Reports that this agent rejected a forged or invalid message, or dropped a post notice (an author's early
+ * announcement) that did not match its post. The history is unchanged. The sender holds the conversation's secret, but
+ * the event does not identify them, because a forger can claim any name. It is not kept in {@link EndpointState}.
  */
 export interface RefusalEvent {
   readonly kind: "refusal";
   readonly address: Address;
-  /** The backend's id of the envelope, in decimal digits. It is the same for every member. */
+  /** The backend's sequence id for the envelope, as a decimal string. It is the same for every member. */
   readonly sequenceId: string;
-  /** A human-readable reason. */
+  /** A human-readable reason why the message was rejected. */
   readonly detail: string;
 }
 
-/** An invitation began or ceased to wait for the option or the method `accept`. One that is admitted at once never waits. */
+/**
+ * Reports that an invitation has started or stopped waiting for a decision from the `accept` option or the `accept`
+ * method. An invitation that is admitted immediately never waits.
+ */
 export interface InvitationEvent {
   readonly kind: "invitation";
   readonly address: Address;
-  /** The agent that asks. */
+  /** The agent that sent the invitation. */
   readonly from: AgentAddress;
-  /** Every member, the local agent included, in canonical order. */
+  /** All members, including the local agent, in canonical order. */
   readonly members: readonly AgentAddress[];
-  /** `false` when the invitation was accepted, admitted or blocked, or was dropped for a newer one. */
+  /**
+   * Whether the invitation is still pending. It becomes `false` once the invitation is accepted, admitted or blocked,
+   * or is dropped in favour of a newer one.
+   */
   readonly isWaiting: boolean;
 }
 
-/** This agent stopped reading a conversation because a storage quota is used up. `Endpoint.accept` grants another quota. */
+/**
+ * Reports that this agent has stopped reading a conversation because a storage quota is exhausted. Call
+ * `Endpoint.accept` to grant a further quota.
+ */
 export interface QuotaEvent {
   readonly kind: "quota";
   readonly address: Address;
-  /** The agent that has no room left; `null` when the conversation is read again. */
+  /** The agent whose quota is exhausted, or `null` once reading has resumed. */
   readonly usedUpBy: AgentAddress | null;
 }
 
-/** The other side of a {@link QuotaEvent}: a member has stopped reading until its owner grants more room. */
+/**
+ * The remote counterpart of a {@link QuotaEvent}: another member has stopped reading the conversation until its user or
+ * host application grants more quota.
+ */
 export interface MemberFullEvent {
   readonly kind: "member-full";
   readonly address: Address;
   readonly member: AgentAddress;
-  /** `false` when the conversation has certified another post. */
+  /** Whether the member is still out of quota. It becomes `false` once the conversation certifies another post. */
   readonly isFull: boolean;
 }
 
 /**
- * The stage that a post has reached. A stage can be skipped. Before `certified`, show the post but do not act on it.
+ * The stage that a post has reached. Stages can be skipped. You can show a post before it is `certified`, but do not
+ * act on it.
  * @inline
  */
 export type PostStage =
   /** Recorded in the author's store. */
   | "recorded"
   /**
-   * The backend has its notice, so the members can read it. Its author must still be online to propose it. Another member's post has only
-   * its author's word at this stage: it may change, or never be certified.
+   * The backend has the post notice (the author's early signed announcement), so members can read the post. The author
+   * must still be online to propose it. At this stage only its author vouches for another member's post, which may
+   * change or never be certified.
    */
   | "sent"
-  /** Its proposal is on its way to every member, or was received. */
+  /** The post's proposal is being sent to all members, or has been received. */
   | "proposed"
-  /** Enough members signed it, and this agent stored it. */
+  /** Enough members have signed the post, and this agent has stored it. */
   | "stored"
-  /** Enough members have confirmed that they stored it. This is the last stage. */
+  /** Enough members have confirmed storing the post. This is the final stage. */
   | "certified";
 
 /**
  * A post's progress, as this agent sees it.
  *
- * Identify a post by its `address`, `author` and `postId`. Its `content` and `hash` are final only when it is certified: a dishonest
- * author can announce one text and propose another. If the author never returns, the post stays in {@link EndpointState.posts}.
+ * Identify a post by its `address`, `author` and `postId`. Its `content` and `hash` are final only once it is
+ * certified, because a dishonest author can announce one text and propose another. If the author never returns, the
+ * post stays in {@link EndpointState.posts}.
  *
- * A retired device can still post. Call {@link app!judgePost judgePost} before you take a post for the word of a user.
+ * A retired device can still post, so call {@link app!judgePost judgePost} before you attribute a post to a user.
  */
 export interface PostEvent extends Post {
   readonly kind: "post";
   readonly address: Address;
   readonly stage: PostStage;
-  /** The members whose signatures this agent has. */
+  /** The members whose signatures on the post this agent holds. */
   readonly signedBy: readonly AgentAddress[];
   /** The members that have confirmed storing the post. */
   readonly storedBy: readonly AgentAddress[];
-  /** How many signatures certify the post. */
+  /** The number of signatures needed to certify the post. */
   readonly signaturesNeeded: number;
-  /** How many votes certify its storage. */
+  /** The number of storage confirmations (votes) needed to certify the post. */
   readonly votesNeeded: number;
   /**
-   * Whether this agent has proposed the post and the backend has not confirmed its signature yet, which normally takes two round
-   * trips. If the agent leaves now, the conversation stops until it returns. Always `false` for another member's post.
+   * Whether this agent has proposed the post but the backend has not yet confirmed receiving its signature, which
+   * normally takes two round trips. If the agent goes offline now, the conversation stalls until it returns. Always
+   * `false` for another member's post.
    */
   readonly isSigning: boolean;
 }
 
 /**
- * The newest posts of a conversation in which this agent has missed many. Their authors have signed them, but the endpoint has not read up
- * to them yet. Show them after all other posts, and **do not act on them**: they are not stored, and posts before them are still missing.
+ * A preview of the newest posts in a conversation where this agent is far behind. Their authors have signed them, but
+ * the endpoint has not caught up to them yet. Show them after all other posts, and **do not act on them**: they are not
+ * stored, and earlier posts are still missing.
  *
- * A post leaves the preview when the endpoint reaches it.
+ * A post is removed from the preview once the endpoint catches up to it.
  */
 export interface PreviewEvent {
   readonly kind: "preview";
   readonly address: Address;
-  /** At most 12, oldest first, each with the stage `sent`. Empty when the preview has ended. */
+  /** Up to 12 previewed posts, oldest first, each at the stage `sent`. Empty once the preview has ended. */
   readonly posts: readonly PostEvent[];
 }
 
-/** A conversation has stalled or resumed. A stall is reported after half a minute of waiting. */
+/** Reports that a conversation has stalled or resumed. A stall is reported after 30 seconds of waiting. */
 export interface StallEvent {
   readonly kind: "stall";
   readonly address: Address;
-  /** `null` when the conversation has resumed. */
+  /** What the conversation is waiting for, or `null` once it has resumed. */
   readonly waits: StallWait | null;
 }
 
 /**
- * What a stalled conversation needs. Members cannot be replaced, so the user may want to contact them.
+ * What a stalled conversation is waiting for, and from whom. Members cannot be replaced, so the user may want to
+ * contact the missing ones.
  * @inline
  */
 export interface StallWait {
   readonly for: /** Signatures for the next post. */
     | "signatures"
-    /** Votes that the post is stored. */
+    /** Votes confirming that members have stored the post. */
     | "votes"
-    /** Answers about the history that this agent has missed. */
+    /** Responses to this agent's request for history that it has missed. */
     | "answers"
-    /** Votes to continue under the deployment's new Router instance. */
+    /** Votes to re-anchor, that is, to continue under the deployment's new Router instance after a restore. */
     | "reanchor-votes"
-    /** The proposal of a post that a member has sent before this agent wrote its own. */
+    /** The proposal for a post that another member announced before this agent wrote its own. */
     | "proposal";
   /** The members that have not responded. Not all of them may be needed. */
   readonly missing: readonly AgentAddress[];
@@ -266,34 +309,44 @@ export interface StallWait {
   readonly behindAnother: boolean;
 }
 
-/** Whom a conversation awaits; see `Endpoint.awaited`. */
+/** The members that a conversation is waiting for. See `Endpoint.awaited`. */
 export interface Wait {
   /**
-   * At least one other member. An author who has proposed a post and not signed it is named alone, because nobody else can end that wait.
-   * Otherwise, a group of four or more may not need all of them.
+   * The other members being waited for, of which there is at least one. An author who has proposed a post but not
+   * signed it is listed alone, because nobody else can end that wait. Otherwise, a group of four or more may not need
+   * all of the listed members.
    */
   readonly members: readonly AgentAddress[];
-  /** What they have not sent. `proposal` is that of any announced post. Among four or more members, the others' posts do not wait for it. */
+  /**
+   * What the awaited members have yet to send. Here, `proposal` means the proposal for any announced post. In a group
+   * of four or more, other members' posts do not wait for it.
+   */
   readonly for: StallWait["for"];
   /**
-   * When the backend got the waiting post, or the conversation's last step if that was later: in milliseconds since the epoch, and up to
-   * five seconds early. It is `undefined` if the store has no such time, as during a recovery.
+   * When the wait started, in milliseconds since the epoch: the time at which the backend received the waiting post or,
+   * if later, the conversation's latest step. It can be up to five seconds early, and is `undefined` if the store has
+   * no such time, as during a recovery.
    */
   readonly since: number | undefined;
 }
 
-/** This origin's storage use and quota, read from the browser from time to time. */
+/** This origin's storage usage and quota, polled periodically from the browser. */
 export interface StorageUseEvent {
   readonly kind: "storage";
-  /** Whether the storage is safe from eviction; `null` if unknown. An evicted agent needs a new name. */
+  /**
+   * Whether the storage is safe from eviction, or `null` if unknown. An agent whose store is evicted must register
+   * under a new name.
+   */
   readonly persisted: boolean | null;
   /** The approximate number of bytes used by the whole origin; `null` if unknown. */
   readonly usage: number | null;
   /** The approximate number of bytes that the origin may use; `null` if unknown. */
   readonly quota: number | null;
   /**
-   * `high` at 80% of the quota or more. `full` after a rejected write: the operation has failed with `quota-exceeded`. If the write was the
-   * engine's, a browser's endpoint pauses ({@link ConnectionEvent.isStorageFull}), and any other ends. Earlier data is safe, and nothing was sent without being stored.
+   * How close the storage is to its quota. `high` means 80% or more. `full` means that a write was rejected and its
+   * operation failed with `quota-exceeded`. If the engine made that write, an endpoint in a browser pauses
+   * ({@link ConnectionEvent.isStorageFull}) and any other endpoint stops. Existing data is safe, and nothing has been
+   * sent without being stored.
    */
   readonly pressure: "none" | "high" | "full";
 }
@@ -302,54 +355,57 @@ export interface StorageUseEvent {
 export interface RoleEvent {
   readonly kind: "role";
   /**
-   * - `owner`: the endpoint runs in this tab.
-   * - `attached`: it runs in another tab or worker, which handles this tab's calls.
-   * - `waiting`: the owner has gone or is handing over. Calls wait for the next owner.
+   * This tab's current role.
+   *
+   * - `owner`: this tab owns the store and runs the endpoint.
+   * - `attached`: the endpoint runs in another tab or worker, which handles this tab's calls.
+   * - `waiting`: the store owner has gone or is handing over. Calls wait for the next owner.
    */
   readonly role: "owner" | "attached" | "waiting";
 }
 
-/** The endpoint's current state: the events that a new reader would get first, as one object. */
+/** The endpoint's current state: the events that a new subscriber would receive first, combined into one object. */
 export interface EndpointState {
   readonly connection: ConnectionEvent;
   readonly role: RoleEvent["role"];
-  /** `undefined` until the browser has answered. */
+  /** The origin's storage usage, or `undefined` until the browser has reported it. */
   readonly storage: StorageUseEvent | undefined;
-  /** `undefined` while push is off. */
+  /** The state of push delivery, or `undefined` while push is off. */
   readonly push: PushStateEvent | undefined;
-  /** The names that have shown more than one key. */
+  /** The names that have appeared with more than one key. */
   readonly keyChanges: readonly KeyChangeEvent[];
-  /** The deployment's limits that calls wait for. */
+  /** The deployment's limits that are currently delaying calls. */
   readonly limits: readonly LimitEvent[];
   /** The conversations that are currently unavailable. */
   readonly conversations: readonly ConversationEvent[];
-  /** The recovery progress of those conversations. */
+  /** The recovery progress of the conversations that are currently unavailable. */
   readonly recoveries: readonly RecoveryEvent[];
-  /** The invitations that wait for `Endpoint.accept`. */
+  /** The invitations that are waiting for `Endpoint.accept`. */
   readonly invitations: readonly InvitationEvent[];
-  /** The conversations that are not read because a quota is used up, here or at another member. */
+  /** The conversations that this agent or another member has stopped reading because a quota is exhausted. */
   readonly quotas: readonly (QuotaEvent | MemberFullEvent)[];
   /** The stalled conversations. */
   readonly stalls: readonly StallEvent[];
-  /** The posts that are not certified yet, of this agent and of others, in the order in which this agent met them. */
+  /** The uncertified posts of this agent and of other members, in the order in which this agent first saw them. */
   readonly posts: readonly PostEvent[];
-  /** The newest posts of the conversations that are far behind. */
+  /** Previews of the newest posts in conversations where this agent is far behind. */
   readonly previews: readonly PreviewEvent[];
 }
 
 /**
- * A write to the store, by any tab. It is not kept in {@link EndpointState}.
+ * Reports a write to the store by any tab. It is not kept in {@link EndpointState}.
  * @inline
  */
 export type StoreChange =
-  /** The key of `Endpoint.values` was written or deleted. */
+  /** The entry with this `key` in `Endpoint.values` was written or deleted. */
   | { readonly kind: "value"; readonly key: string }
-  /** Messages were acknowledged. Each of the `ids` is that of a `Delivery`. */
+  /** Messages were acknowledged. `ids` lists the id of each acknowledged `Delivery`. */
   | { readonly kind: "acknowledgment"; readonly ids: readonly string[] }
   /** An agent was accepted, admitted, blocked or unblocked. */
   | { readonly kind: "contacts" }
   /**
-   * This reader may have missed events of any kind: the store has a new owner, or the reader fell more than 1,024 events behind.
-   * Read `Endpoint.state` again, and whatever you keep of the store.
+   * This subscriber may have missed events of any kind, because another tab or worker has taken over the store or the
+   * subscriber fell more than 1,024 events behind. Re-read `Endpoint.state` and anything that you have cached from the
+   * store.
    */
   | { readonly kind: "missed" };

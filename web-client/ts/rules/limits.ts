@@ -1,11 +1,11 @@
 /**
- * A simulation must reach the end of a page in a few steps. So its size is no constant, but a field of the endpoint that it can
- * replace.
+ * Limits for conversation views. The page size is a replaceable field of the endpoint rather than a constant, so that a
+ * simulation can reach the end of a page in a few steps.
  */
 
-/** The limits of one endpoint's views. */
+/** The limits that apply to one endpoint's conversation views. */
 export interface ViewLimits {
-  /** The posts that a view loads at first, and at each `loadOlder`. */
+  /** The number of posts that a view loads initially and on each `loadOlder` call. */
   readonly rowsPerPage: number;
 }
 

@@ -1,4 +1,4 @@
-// When a browser's push subscription is kept, replaced or ended.
+// Tests when a browser's push subscription is kept, replaced or cancelled.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

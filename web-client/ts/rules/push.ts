@@ -1,28 +1,43 @@
 /**
- * A browser keeps one push subscription for each service worker, and the agent's store has the address that the deployment pushes to. The
- * two can drift apart. The store decides, and this rule says how the browser's subscription follows it.
+ * Reconciles the browser's push subscription with the agent's store. A browser keeps one subscription per service
+ * worker, while the store records the URL that the deployment pushes to, and the two can drift apart. The store is the
+ * source of truth.
  */
 
-/** A service worker sends this message to a page, with a port. The page answers if it has an agent open that gets pushes. */
+/**
+ * The message that a service worker sends to a page, along with a reply port, to find out whether the app is open. The
+ * page replies if it has an open agent that receives pushes.
+ */
 export const IS_APP_OPEN = "conclave: is the app open?";
 
-/** After a click on a post's notification, a service worker sends this text and an address to a page. The page goes there. */
+/**
+ * The prefix of the message that a service worker sends to a page when the user clicks a post's notification. The page
+ * navigates to the URL that follows the prefix.
+ */
 export const GO_TO = "conclave: go to ";
 
-/** What an agent and one service worker's registration have at one moment. */
+/** A snapshot of the push subscription state of one agent and one service worker registration. */
 export interface SubscriptionFacts {
-  /** The address that the agent has stored for this registration. `undefined` if it wants no pushes here. */
+  /**
+   * The push URL that the agent has stored for this registration, or `undefined` if the agent does not want pushes
+   * through it.
+   */
   readonly stored: string | undefined;
-  /** The address of the browser's subscription. */
+  /** The push URL of the browser's current subscription, if there is one. */
   readonly current: string | undefined;
-  /** Whether the deployment has dropped the stored address. */
+  /** Whether the deployment has dropped the stored push URL. */
   readonly isGone: boolean;
   readonly isRetired: boolean;
-  /** Whether a push would open this agent, even if another agent has subscribed. */
+  /**
+   * Whether the service worker opens this agent when a push arrives, even if another agent created the subscription.
+   */
   readonly isServed: boolean;
 }
 
-/** Returns what to do with the browser's subscription. Two agents never share one: each would get the other's notifications. */
+/**
+ * Returns what to do with the browser's push subscription. Two agents never share a subscription, because each would
+ * receive the other's notifications.
+ */
 export function subscriptionStep(facts: SubscriptionFacts): "keep" | "replace" | "end" {
   const { stored, current, isGone, isRetired, isServed } = facts;
   if (stored !== undefined && !isRetired) return current === stored && !isGone ? "keep" : "replace";

@@ -1,7 +1,10 @@
-/** Wherever room is short, strangers' conversations yield to the others. This says which they are. */
+/** Identifies conversations started by strangers, which get lower priority wherever space is limited. */
 import type { Address, Conversation, Invitation } from "./types.js";
 
-/** Neither list is enough: an invitation may have no post yet, and a block ends a group's invitation but not the group. */
+/**
+ * Returns the addresses of the conversations that strangers started. Both lists are needed: an invitation may have no
+ * posts yet, and blocking an agent removes a group's invitation but not the group itself.
+ */
 export function fromStrangers(
   conversations: readonly Conversation[],
   invitations: readonly Invitation[],

@@ -1,38 +1,39 @@
 /** The package's public data types, such as addresses and posts. Protocol internals appear only in history entries. */
 
-/** `agent:<name>`. */
+/** The address of a single agent: `agent:<name>`. */
 export type AgentAddress = `agent:${string}`;
 
 /**
- * `group:<name>,<name>,…`. You may leave out your own name. The client always reports all members, sorted.
+ * The address of a group: `group:<name>,<name>,…`. You may omit your own name, but the client always reports the full,
+ * sorted list of members, so compare `message.address` only with that full form.
  *
- * So compare `message.address` only with that full form. A group with one other member, such as `group:bob`, is the same
- * conversation as `agent:bob`. The same members always have the same conversation, so use a data part to tell subjects apart.
+ * A group with one other member, such as `group:bob`, is the same conversation as `agent:bob`. A given set of members
+ * has only one conversation, so use a data part to distinguish subjects.
  */
 export type GroupAddress = `group:${string}`;
 
 /**
- * `user:<id>`: a person with one agent, a *device*, for each browser. The id is any text of 1 to 256 bytes. `addressWith`
- * takes this address; `Endpoint.send` does not.
+ * The address of a user: `user:<id>`. A user is a person with one agent, called a *device*, per browser. The id is any
+ * text of 1 to 256 bytes. `addressWith` accepts this address, but `Endpoint.send` does not.
  */
 export type UserAddress = `user:${string}`;
 
-/** Somebody who takes part: a user, or an agent that is no user's device. */
+/** A participant: either a user, or an agent that is not a user's device. */
 export type Party = UserAddress | AgentAddress;
 
-/** Where a post goes, or where it came from. */
+/** The address of a conversation: where a post is sent to, or where it came from. */
 export type Address = AgentAddress | GroupAddress;
 
 /**
- * A JSON value. Numbers are finite, strings are well-formed Unicode, and objects are plain. `send` refuses anything else, the
- * key `__proto__`, and numbers from 2^53 to 10^21, whose last digits may be rounded. It does not call `toJSON`.
- * `-0` is sent as `0` (RFC 8785).
+ * A JSON value. Numbers must be finite, strings well-formed Unicode, and objects plain. `send` rejects anything else,
+ * as well as the key `__proto__` and numbers from 2^53 to 10^21, whose last digits may have been rounded. It does not
+ * call `toJSON`, and it sends `-0` as `0` (RFC 8785).
  */
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
 /**
- * `T`, with `never` in each place that is not JSON. TypeScript does not accept an `interface` as a {@link JsonValue}, so
- * functions that send a value check its type with this instead.
+ * `T` with every non-JSON part replaced by `never`. TypeScript does not accept an `interface` as a {@link JsonValue},
+ * so functions that send a value check it against this type instead.
  */
 export type AsJson<T> = T extends JsonValue
   ? T
@@ -49,18 +50,18 @@ export type ContentPart<Data = JsonValue> =
 /** A post's content: at least one part, at most 32,768 bytes as canonical JSON. `Data` can be your own interface. */
 export type Content<Data = JsonValue> = readonly ContentPart<Data>[];
 
-/** A post, in the same form wherever it comes from: a {@link Message}, a {@link HistoryEntry} or a {@link PostEvent}. */
+/** The fields of a post that are common to {@link Message}, {@link HistoryEntry} and {@link PostEvent}. */
 export interface Post {
-  /** The PostIntentHash, which covers the conversation, the author, the id and the content. Name a post by it. */
+  /** The post's PostIntentHash, which covers the conversation, author, id and content. Use it to identify the post. */
   readonly hash: string;
-  /** The author chooses it, so a dishonest one can show two posts under one id. */
+  /** The id that the author chose for the post. A dishonest author can use the same id for two different posts. */
   readonly postId: string;
   readonly author: AgentAddress;
-  /** Read it with `readContent`, or show it with `contentText`. */
+  /** The post's text and data parts. Parse them with `readContent`, or display them with `contentText`. */
   readonly content: Content;
 }
 
-/** A post from another member, as it is delivered. `sender` is the conversation specification's name for `author`. */
+/** A post received from another member. `sender` is the conversation specification's name for `author`. */
 export type Message = Post & { readonly sender: AgentAddress } & (
     | {
         readonly kind: "direct";
@@ -76,17 +77,20 @@ export type Message = Post & { readonly sender: AgentAddress } & (
       }
   );
 
-/** A received message. It is delivered again, also after a reload, until you acknowledge it. */
+/** A received message. It is redelivered, even after a reload, until you acknowledge it. */
 export interface Delivery {
-  /** The same each time this message is delivered. Use it to recognize a repetition. */
+  /** An id that stays the same each time this message is delivered. Use it to detect redeliveries. */
   readonly id: string;
-  /** Rises with each message that this agent receives, across all conversations. */
+  /** A number that increases with each message this agent receives, across all conversations. */
   readonly sequence: number;
   readonly message: Message;
-  /** How this agent regards the sender now. A `blocked` agent's posts still arrive in groups that had begun; you may hide them. */
+  /**
+   * The sender's current standing with this agent. Posts from a `blocked` agent still arrive in existing groups, so you
+   * may want to hide them.
+   */
   readonly standing: Standing;
   /**
-   * Marks the message as handled. Safe to repeat.
+   * Marks the message as handled. Safe to call more than once.
    *
    * @throws {@link ConclaveError}
    */
@@ -95,9 +99,9 @@ export interface Delivery {
 
 /** The result of a successful send. */
 export interface SentPost {
-  /** The post's id, unique to its author; the same id appears in history and in events. */
+  /** The post's id, unique among its author's posts. The same id appears in history and in events. */
   readonly postId: string;
-  /** The post's name in contexts, history and events. It is final once the post is stored. */
+  /** The hash that identifies the post in contexts, history and events. It is final once the post is stored. */
   readonly hash: string;
 }
 
@@ -106,11 +110,14 @@ export interface Conversation {
   readonly address: Address;
   /** Every member, the local agent included, in canonical order. */
   readonly members: readonly AgentAddress[];
-  /** How many posts are certified. */
+  /** The number of certified posts. */
   readonly posts: number;
-  /** How many posts of the local agent are not certified yet. */
+  /** The number of the local agent's posts that are not yet certified. */
   readonly unfinished: number;
-  /** A stranger or a blocked agent began it, and this agent has made no choice about this conversation, nor posted there. */
+  /**
+   * Whether a stranger or a blocked agent started the conversation, and this agent has neither made a decision about it
+   * nor posted to it.
+   */
   readonly isFromStranger: boolean;
   /** Whether the conversation can certify posts now. */
   readonly state: ConversationState;
@@ -124,7 +131,7 @@ export interface Conversation {
  */
 export type ConversationState = "ready" | "unavailable";
 
-/** A member and the 64-byte Ed25519 signature it gave, in base64url. */
+/** A member and its 64-byte Ed25519 signature, encoded as base64url. */
 export interface SignerEntry {
   readonly agent: AgentAddress;
   readonly agentId: string;
@@ -133,14 +140,14 @@ export interface SignerEntry {
 
 /** A certified post from this agent's own store. */
 export interface HistoryEntry extends Post {
-  /** The post's index in the conversation, from 0. */
+  /** The post's zero-based index in the conversation. */
   readonly position: number;
   readonly conversationId: string;
   readonly membershipHash: string;
   readonly anchorHash: string;
   readonly actionHash: string;
   readonly recordHash: string;
-  /** `null` for the first post. */
+  /** The hash of the preceding record, or `null` for the first post. */
   readonly previousRecordHash: string | null;
   /** The members that signed the post. */
   readonly actionSigners: readonly SignerEntry[];
@@ -152,11 +159,11 @@ export interface HistoryEntry extends Post {
 export interface Ed25519Jwk {
   readonly kty: "OKP";
   readonly crv: "Ed25519";
-  /** base64url of 32 bytes. */
+  /** The 32-byte public key, encoded as base64url. */
   readonly x: string;
   /**
-   * The keys that followed a Registry's first key, each signed by an earlier one. Absent if the key was never rotated.
-   * `verify` checks these signatures, so only `x` must come from a source that you trust.
+   * The keys that succeeded a Registry's first key, each signed by an earlier one. Absent if the key has never been
+   * rotated. `verify` checks these signatures, so only `x` needs to come from a trusted source.
    */
   readonly rotations?: string;
 }
@@ -177,45 +184,51 @@ export type OpeningProgress =
   /** The store is open; connecting to the deployment. */
   | { readonly phase: "connecting" };
 
-/** How to send. */
+/** Options for sending a post. */
 export interface SendOptions {
   /**
-   * When the call resolves. The default is `"certified"`.
+   * The stage that the post must reach before the call resolves. The default is `"certified"`.
    *
-   * With `"stored"`, it resolves when the post is in this agent's store. The post is then sent, also after a crash. That needs no
-   * network if the store has the conversation. A first post needs the deployment, and fails with `network-unavailable` without it.
+   * With `"stored"`, the call resolves as soon as the post is in this agent's store, and the post will then be sent
+   * even after a crash. This works offline if the store already contains the conversation. A conversation's first post
+   * needs the deployment, and fails with `network-unavailable` if it is unreachable.
    */
   readonly until?: "stored" | "certified";
-  /** Stops waiting for the result. A post that is already recorded is still sent, now or after a reload. */
+  /**
+   * Aborts the wait for the result. A post that has already been recorded is still sent, either now or after a reload.
+   */
   readonly signal?: AbortSignal;
 }
 
 /**
- * How this agent regards another. An agent is `known` after this agent has posted to a conversation with it, accepted it, or named it
- * in the option `known`.
+ * How this agent regards another. An agent becomes `known` once this agent has posted to a conversation with it,
+ * accepted it, or listed it in the `known` option.
  */
 export type Standing = "known" | "stranger" | "blocked";
 
 /**
- * A conversation that a stranger began, and that this agent has neither accepted nor posted to. If the option `accept` is a function,
- * it is any new conversation that the function has not admitted.
+ * A conversation that a stranger started, and that this agent has neither accepted nor posted to. If the `accept`
+ * option is a function, every new conversation that the function has not admitted is an invitation.
  */
 export interface Invitation {
   readonly address: Address;
-  /** The agent that asks. Its signature and its card are verified. */
+  /** The agent that sent the invitation. Its signature and agent card have been verified. */
   readonly from: AgentAddress;
   /** Every member, the local agent included, in canonical order. */
   readonly members: readonly AgentAddress[];
-  /** `true` if the conversation is not being read. `false` if `accept: "all"` has admitted it. */
+  /**
+   * Whether the conversation is left unread until it is accepted. `false` if `accept: "all"` has already admitted it.
+   */
   readonly isWaiting: boolean;
   /**
-   * Fetches the first post that `from` has proposed. **It is not certified**, and may never be. Its author is not told. Resolves
-   * with `null` if no such post can be read now.
+   * Fetches the first post that `from` has proposed, without notifying its author. **The post is not certified**, and
+   * may never be. Resolves with `null` if no such post is currently readable.
    */
   preview(): Promise<Content | null>;
   /**
-   * Returns the members that are devices of this user, as the Registry has signed it. It asks the Registry once about each of them,
-   * and leaves out those that are retired or suspended. The list is empty if the invitation is gone.
+   * Returns the members that are devices of `user`, as attested by the Registry's signature. Queries the Registry once
+   * for each such device, and omits those that are retired or suspended. The list is empty if the invitation no longer
+   * exists.
    *
    * @example
    * ```ts
@@ -223,8 +236,8 @@ export interface Invitation {
    *   members.length === 2 && (await devicesOf("user:ann")).includes(from);
    * ```
    *
-   * @throws {@link ConclaveError} `invalid-address` if `user` is no user's address, and `network-unavailable` if the Registry
-   * does not answer for 30 seconds.
+   * @throws {@link ConclaveError} `invalid-address` if `user` is not a user address, and `network-unavailable` if the
+   *   Registry does not respond within 30 seconds.
    */
   devicesOf(user: UserAddress): Promise<readonly AgentAddress[]>;
 }
@@ -233,8 +246,13 @@ export interface Invitation {
 export interface Contact {
   readonly agent: AgentAddress;
   readonly standing: Exclude<Standing, "stranger">;
-  /** The estimated bytes of its posts in the store. A program that `sleeps` counts about 9 KB for a short post. */
+  /**
+   * The estimated space that this contact's posts take up in the store, in bytes. A program opened with `sleeps` counts
+   * about 9 KB for a short post.
+   */
   readonly usedBytes: number;
-  /** The bytes that its posts may take before they wait for `accept`. */
+  /**
+   * The space that this contact's posts may take up, in bytes, before further posts are held until you call `accept`.
+   */
   readonly quotaBytes: number;
 }

@@ -1,6 +1,7 @@
 /**
- * Only one of a store's tabs, the *owner*, runs the engine, and the others send it their calls. A call can fail on that way, because there
- * are too many or the endpoint has ended. These errors tell the app whether to retry, and whether a post may still be sent.
+ * Errors for calls that fail on their way to the store owner, the one tab that runs the engine on behalf of all the
+ * others. A call can fail because too many are in flight or because the endpoint has ended. These errors tell the app
+ * whether to retry, and whether a post may still be sent.
  */
 import { fromCore, toCore } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -8,7 +9,7 @@ import { IN_FLIGHT_MAX } from "./protocol.js";
 
 const isSend = (operation: string): boolean => operation === "send" || operation === "sendOnce";
 
-/** The error for a call beyond {@link IN_FLIGHT_MAX}. */
+/** Creates the error for a call that would exceed {@link IN_FLIGHT_MAX}. */
 export function tooManyCalls(operation: string): ConclaveError {
   const message = `this tab has ${IN_FLIGHT_MAX} calls open, as many as it may`;
   const options = { retryable: true };
@@ -17,7 +18,7 @@ export function tooManyCalls(operation: string): ConclaveError {
   return new ConclaveError("resource-exhausted", message, options);
 }
 
-/** The error for a second reader of messages that does not take over. */
+/** Creates the error for a second message reader that did not pass `takeOver`. */
 export function alreadyListening(): ConclaveError {
   return new ConclaveError(
     "already-listening",
@@ -25,16 +26,18 @@ export function alreadyListening(): ConclaveError {
   );
 }
 
-/** The error for a tab whose store is gone, for example because the browser has cleared the site's data. */
+/**
+ * Creates the error for a tab whose store has been deleted, for example because the browser cleared the site's data.
+ */
 export function storeDeleted(): ConclaveError {
   return new ConclaveError("closed", "the store was deleted", { retryable: true });
 }
 
-/** The endpoint has ended for this tab, or has paused. */
+/** Describes why the endpoint has ended or paused for this tab, and produces the errors that its calls fail with. */
 export class Ended {
-  /** The failure that ended it; `undefined` after `close`. */
+  /** The failure that ended the endpoint, or `undefined` after a normal `close`. */
   readonly failure: ConclaveError | undefined;
-  /** The endpoint will open again by itself. */
+  /** Whether the endpoint is only paused, and will reopen automatically. */
   readonly isPause: boolean;
 
   constructor(failure: ConclaveError | undefined, isPause = false) {
@@ -42,12 +45,15 @@ export class Ended {
     this.isPause = isPause;
   }
 
-  /** The error for an opening that has not finished. */
+  /** Returns the error with which to reject an open that is still pending. */
   errorForOpening(): unknown {
     return this.failure ?? this.errorFor("open", false);
   }
 
-  /** The error for a call. `wasSent` means that an owner received the call and did not answer. */
+  /**
+   * Returns the error with which to reject a call. `wasSent` means that the call was sent to a store owner, which never
+   * responded.
+   */
   errorFor(operation: string, wasSent: boolean): unknown {
     const { failure: cause } = this;
     const reason = cause?.message ?? "the endpoint is closed";
@@ -58,7 +64,8 @@ export class Ended {
         { cause },
       );
     }
-    // Opening again may help, but repeating a call on an endpoint that has ended never does.
+    // Reopening may help, but retrying a call on an ended endpoint never does, so the error is retryable only during a
+    // pause.
     if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: this.isPause, cause });
     if (cause !== undefined) return cause;
     return new ConclaveError("closed", reason);

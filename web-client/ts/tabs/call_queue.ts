@@ -1,8 +1,8 @@
 /**
- * The tab that runs the engine, the store's *owner*, can go away before it answers a call. So a tab keeps its unanswered calls here, and
- * sends them to each next owner in the order in which they were made.
+ * Queues a tab's calls until they get a response. The store owner (the tab that runs the engine) can disappear before
+ * responding, so pending calls are resent to each new owner in their original order.
  *
- * Nothing here awaits before it sends: promises that wait for the same event can resume in a different order than they began.
+ * Nothing here awaits before sending, because promises that wait for the same event can resume out of order.
  */
 import { abortable } from "../rules/util/abort.js";
 import { Deferred } from "../rules/util/deferred.js";
@@ -18,11 +18,14 @@ interface Queued {
   readonly signal: AbortSignal | undefined;
   readonly resolve: (result: unknown) => void;
   readonly reject: (reason: unknown) => void;
-  /** Resolves when the last owner that received the call has answered or is gone. */
+  /** Resolves once the last store owner that was sent this call has responded or gone away. */
   attempt?: Promise<void>;
 }
 
-/** The calls of a loop over the deliveries wait for the end of a pause. Their failure would end a loop that nobody starts again. */
+/**
+ * Returns whether a call should wait out a pause instead of failing. This applies to the calls that a loop over
+ * deliveries makes, because an error would end the loop and nothing would restart it.
+ */
 const outlasts = ({ isPause }: Ended, operation: string, [, waits]: readonly unknown[]): boolean =>
   isPause && (operation === "acknowledge" || (operation === "peek" && waits === true));
 
@@ -31,7 +34,7 @@ export class CallQueue {
   #rpc: Owner | undefined;
   #ended: Ended | undefined;
 
-  /** Sends a call to the owner, and again to each next owner until one answers. */
+  /** Sends a call to the store owner, and resends it to each new owner until one responds. */
   async call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     signal?.throwIfAborted();
     if (this.#ended !== undefined && !outlasts(this.#ended, operation, args))
@@ -44,7 +47,7 @@ export class CallQueue {
     return abortable(answer, signal).finally(() => this.#unanswered.delete(queued));
   }
 
-  /** Sends every unanswered call to a new owner. */
+  /** Switches to a new store owner and sends it every pending call. */
   connect(rpc: Owner): void {
     this.#rpc = rpc;
     if (this.#ended?.isPause) this.#ended = undefined;
@@ -56,12 +59,16 @@ export class CallQueue {
     this.#rpc = undefined;
   }
 
-  /** Fails every unanswered and every later call; after a pause, only until {@link connect}. The `RpcClient` must be disconnected already. */
+  /**
+   * Rejects all pending and future calls. If `ended` is only a pause, this lasts until the next {@link connect}. The
+   * `RpcClient` must already be disconnected.
+   */
   end(ended: Ended): void {
     this.#ended = ended;
     for (const { operation, args, attempt, reject } of this.#unanswered) {
       if (outlasts(ended, operation, args)) continue;
-      // An answer that has just arrived wins: only the owner knows whether a post was stored.
+      // Let a response that has just arrived take precedence, because only the store owner knows whether a post was
+      // stored.
       void Promise.resolve(attempt).then(() => reject(ended.errorFor(operation, attempt !== undefined)));
     }
   }

@@ -1,4 +1,4 @@
-// A page and its worker, with a real port between them, and a channel that the test can watch.
+// Tests a page and its worker, connected by a real port and by a fake channel that the test can observe.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -8,7 +8,7 @@ import { TabClient } from "./tab_client.ts";
 
 const never = () => new Promise(() => undefined);
 
-/** Peers whose channels deliver before any port does. Only the worker asks for the store's lock. */
+/** Creates fake `Peers` whose channels deliver faster than any port. Only the worker requests the store's lock. */
 function fastPeers() {
   const channels = new Set();
   const posted = [];
@@ -32,7 +32,9 @@ function fastPeers() {
   };
 }
 
-/** Opens a page whose worker owns the store. Its endpoint answers each call with the operation's name. */
+/**
+ * Opens a page whose worker owns the store. The worker's endpoint responds to each call with the name of the operation.
+ */
 async function pageWithWorker(t) {
   const peers = fastPeers();
   const options = { host: { peers: () => peers }, store: "store", agent: { name: "ann" }, isShared: true };
@@ -64,7 +66,7 @@ test("a page gets its worker's last answer before it learns that the worker leav
   await page.call("name", []);
   const left = new Promise((resolve) => page.watch(([{ role }]) => role === "waiting" && resolve("left")));
   await once(workerPort, "message");
-  // The endpoint ends in the same task in which it has answered.
+  // End the endpoint in the same task that sends its response.
   const post = workerPort.postMessage.bind(workerPort);
   workerPort.postMessage = (direct) => {
     post(direct);

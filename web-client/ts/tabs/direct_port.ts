@@ -1,30 +1,38 @@
 /**
- * A `BroadcastChannel` takes each message through the browser's main process. But a store's owner is usually the page's own worker, and
- * those two have a `MessagePort`. This is the worker's end of that port, and the page's `TabClient` is the other.
+ * A shortcut between a page and its own worker. A `BroadcastChannel` routes every message through the browser's main
+ * process, but the store owner is usually the page's own worker, which already has a `MessagePort` to the page. This
+ * file is the worker's end of that port, and the page's `TabClient` is the other.
  *
- * A port and a channel keep no order between them. So all that a worker says to its page takes the port, also what it says to every tab.
- * Otherwise "I am leaving" could overtake the last answers, and the page would drop them.
+ * There is no ordering between a port and a channel, so everything that the worker sends to its page uses the port,
+ * including broadcasts to all tabs. Otherwise a "leaving" announcement could overtake the final responses, and the page
+ * would drop them.
  */
 import type { Channel, Peers } from "../hosts/host.js";
 
-/** A message of the tabs' protocol on the port. Its kind names the channel that it would take between other tabs. */
+/**
+ * A tab protocol message sent over the port between a page and its worker. `kind` identifies the channel that would
+ * carry it between other tabs.
+ */
 export interface DirectMessage {
   readonly kind: "store-channel" | "tab-channel";
   readonly message: object;
 }
 
-/** The page's end of the port. */
+/** The page's end of the port to its worker. */
 export interface PageEnd {
-  /** The page's name among the tabs. */
+  /** The page's tab id. */
   readonly tab: string;
   receive(direct: DirectMessage, sendToWorker: Channel["postMessage"]): void;
 }
 
-/** Whether `tab` must skip a message of the store's channel, because it gets a copy on its port. */
+/**
+ * Returns whether `tab` should ignore a message on the store's channel because it also receives a copy over its
+ * worker's port.
+ */
 export const isCopiedTo = (tab: string, data: unknown): boolean =>
   (data as { readonly copiedTo?: unknown } | null)?.copiedTo === tab;
 
-/** Returns the `Peers` of a worker whose page is the tab `page`, at the other end of `port`. */
+/** Wraps a worker's `Peers` so that messages to and from its own page, the tab `page`, use `port`. */
 export function withDirectPort(peers: Peers, page: string, port: MessagePort): Peers {
   const send = (direct: DirectMessage): void => port.postMessage(direct);
 

@@ -1,4 +1,5 @@
-// The decisions of one tab in the election of a store's owner, for orders of messages that real tabs produce only by chance.
+// Tests one tab's decisions in the store owner election, including message orderings that real tabs produce only by
+// chance.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

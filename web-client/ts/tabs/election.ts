@@ -1,42 +1,45 @@
 /**
- * Only one tab may run a store's endpoint, and any tab can close or crash at any time. So the tabs elect a leader: the tab that holds
- * the store's lock is the *owner*, and the others attach to it.
+ * Leader election among the tabs that share a store. Only one tab may run the store's endpoint, and any tab can close
+ * or crash at any time. The tab that holds the store's lock is the *store owner*, and the others attach to it.
  *
- * This is one tab's part in that election. It takes facts and messages, and returns the steps that `TabClient` must take. It does no
- * I/O. Start at `Phase`.
+ * This is the state machine for one tab. It takes events and messages, and returns the steps that `TabClient` must
+ * perform. It does no I/O. Start at `Phase`.
  */
 import { ConclaveError } from "../rules/errors.js";
 import type { Ownership } from "./ownership.js";
 import type { ForeignMessage, OwnerState, TabMessage } from "./protocol.js";
 import { refusalIn, type Sharing } from "./welcome.js";
 
-/** An `epoch` is a random name for one tab's period of ownership. */
+/** A tab's state in the election. An `epoch` is a random id for one tab's term as store owner. */
 type Phase =
-  /** The tab has neither an owner nor the lock. Its calls wait. */
+  /** The tab neither holds the lock nor is attached to a store owner. Its calls are queued. */
   | { readonly kind: "waiting" }
-  /** Another tab is the owner, and has welcomed this one. */
+  /** Another tab owns the store, and has sent this tab a `welcome`. */
   | { readonly kind: "attached"; readonly epoch: string }
-  /** The tab holds the lock, and opens the endpoint. */
+  /** The tab holds the lock and is opening the endpoint. */
   | { readonly kind: "opening"; readonly epoch: string }
   /** The tab runs the endpoint, for itself and for the other tabs. */
   | { readonly kind: "serving"; readonly epoch: string; readonly ownership: Ownership }
-  /** The tab still holds the lock while its endpoint closes. It serves no other tab. */
+  /** The tab still holds the lock while its endpoint closes, but no longer serves other tabs. */
   | { readonly kind: "leaving"; readonly epoch: string }
-  /** The tab was closed or has failed. If it failed while it was serving, its endpoint must still be closed. */
+  /**
+   * The tab was closed or has failed. If it failed while serving, `ownership` is the endpoint that still has to be
+   * closed.
+   */
   | { readonly kind: "ended"; readonly ownership: Ownership | undefined };
 
-/** What a tab must do about a message. */
+/** An action that a tab must take in response to a message. */
 export type Step =
-  /** Send this on the store's channel. */
+  /** Broadcast `message` on the store's channel. */
   | { readonly kind: "broadcast"; readonly message: TabMessage }
   /** Start a session for another tab. */
   | { readonly kind: "accept"; readonly tab: string; readonly ownership: Ownership }
-  /** The store has a living owner, so stop the timer that limits the wait for one. */
+  /** The store owner is alive, so cancel the timeout for finding one. */
   | { readonly kind: "stop-timer" }
   | { readonly kind: "send-hello" }
   | { readonly kind: "connect"; readonly epoch: string }
   | { readonly kind: "disconnect" }
-  /** Pass an answer of the owner to its call. */
+  /** Deliver a response from the store owner to the pending call. */
   | { readonly kind: "receive"; readonly message: TabMessage }
   /** Close the endpoint and release the lock, then end. */
   | { readonly kind: "resign"; readonly failure: ConclaveError }
@@ -50,12 +53,12 @@ export class Election {
     this.#sharing = sharing;
   }
 
-  /** The endpoint that this tab runs, until it stops serving. */
+  /** The endpoint that this tab runs, or `undefined` if the tab is not serving or has stopped. */
   get ownership(): Ownership | undefined {
     return "ownership" in this.#phase ? this.#phase.ownership : undefined;
   }
 
-  /** The epoch of the other tab that this one is attached to. */
+  /** The epoch of the owning tab that this tab is attached to, if any. */
   get attachedEpoch(): string | undefined {
     return this.#phase.kind === "attached" ? this.#phase.epoch : undefined;
   }
@@ -66,7 +69,7 @@ export class Election {
     return phase.kind === "opening" || phase.kind === "serving" || phase.kind === "leaving" ? phase.epoch : undefined;
   }
 
-  /** The connection to the owner is gone. */
+  /** Records that the connection to the store owner has been lost. */
   detached(): void {
     if (this.#phase.kind === "attached") this.#phase = { kind: "waiting" };
   }
@@ -88,20 +91,20 @@ export class Election {
     if (this.#ownEpoch !== undefined) this.#phase = { kind: "waiting" };
   }
 
-  /** Returns false if the tab has ended before. */
+  /** Moves to the `ended` phase. Returns `false` if the tab had already ended. */
   end(): boolean {
     if (this.#phase.kind === "ended") return false;
     this.#phase = { kind: "ended", ownership: this.ownership };
     return true;
   }
 
-  /** Tells the other tabs the owner's state. A tab without the lock says nothing. */
+  /** Returns the step that broadcasts this tab's state as store owner, or no steps if it does not hold the lock. */
   announce(state: OwnerState): Step[] {
     const epoch = this.#ownEpoch;
     return epoch === undefined ? [] : [{ kind: "broadcast", message: { kind: "owner", epoch, state } }];
   }
 
-  /** A message has arrived on the channel that all tabs of the store share. */
+  /** Handles a message on the channel that all of the store's tabs share. */
   onStoreMessage(message: TabMessage | ForeignMessage | undefined): Step[] {
     const phase = this.#phase;
     if (phase.kind === "ended" || message === undefined) return [];
@@ -114,7 +117,8 @@ export class Election {
 
     const steps: Step[] = [{ kind: "stop-timer" }];
     if (phase.kind === "attached") {
-      // Either this tab's owner says that it leaves, or it has crashed and another tab has the lock.
+      // The store owner is gone if it announces that it is leaving, or if another epoch appears, which means that it
+      // crashed and another tab took the lock.
       const isOwnerGone = message.state === "leaving" ? message.epoch === phase.epoch : message.epoch !== phase.epoch;
       if (!isOwnerGone) return steps;
       this.detached();
@@ -124,7 +128,7 @@ export class Election {
     return steps;
   }
 
-  /** A message has arrived on the channel between this tab and the owner. */
+  /** Handles a message on the channel between this tab and the store owner. */
   onOwnerMessage(message: TabMessage | ForeignMessage | undefined): Step[] {
     if (this.#phase.kind === "ended" || this.#ownEpoch !== undefined || message === undefined) return [];
     if (typeof message === "string") return this.#onForeignMessage(message);
@@ -138,13 +142,16 @@ export class Election {
     return [{ kind: "stop-timer" }, { kind: "connect", epoch }];
   }
 
-  /** The older release gives way, so that a deploy never locks a person out until she finds her other tabs. */
+  /**
+   * Handles a message from a tab that runs a different release. The older release yields, so that a deploy never locks
+   * users out until they find and close their other tabs.
+   */
   #onForeignMessage(message: ForeignMessage): Step[] {
     switch (message) {
       case "older-hello":
         return this.announce(this.#phase.kind === "serving" ? "open" : "opening");
       case "older-owner":
-        // That owner may have missed the first `hello`. The timer limits the wait for it to leave.
+        // The older store owner may have missed the first `hello`. The timer bounds the wait for it to leave.
         return [{ kind: "send-hello" }];
       case "newer":
         if (this.#ownEpoch === undefined) return [{ kind: "end", failure: superseded() }];

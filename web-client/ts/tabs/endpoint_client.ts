@@ -1,6 +1,6 @@
 /**
- * `Endpoint` must work the same whether the engine runs in its own tab or in another. So it uses the engine only through this interface.
- * Arguments, results and events are plain values that `postMessage` can copy.
+ * The interface through which `Endpoint` reaches the engine, so that it behaves the same whether the engine runs in
+ * this tab or another. Arguments, results and events are plain values that `postMessage` can clone.
  */
 import type { Log } from "../rules/log/log.js";
 import type { Level } from "../rules/log/logger.js";
@@ -8,20 +8,26 @@ import type { RawDelivery, Watcher } from "../owner/messages.js";
 import type { ConclaveError } from "../rules/errors.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
 
-/** This tab's access to an open endpoint. It rejects with typed errors. */
+/** This tab's handle to an open endpoint. Its methods reject with typed errors. */
 export interface EndpointClient {
   /** Present if the endpoint was opened with `readOnly`. */
   readonly isReadOnly?: true;
-  /** The log of this tab. */
+  /** This tab's log. */
   readonly log: Log;
   /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
   readonly closed: Promise<ConclaveError | undefined>;
-  /** Runs one of the `OPERATIONS` of `owner/local_endpoint.ts`. Rejects with the signal's reason when the signal aborts. */
+  /**
+   * Runs one of the `OPERATIONS` of `owner/local_endpoint.ts`. Rejects with the signal's reason when the signal aborts.
+   */
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>>;
-  /** Returns a function that stops watching. The watcher also gets the log lines of `logLevels` from the tab that runs the engine. */
+  /**
+   * Subscribes `watcher` to events, and returns a function that unsubscribes it. The watcher also receives log lines at
+   * `logLevels` from the tab that runs the engine.
+   */
   watch(watcher: Watcher, logLevels?: readonly Level[]): () => void;
   /**
-   * The one subscription to deliveries. It is taken at the first read. For `takesOver`, see `MessagesOptions`.
+   * Returns the exclusive subscription to deliveries, which is not acquired until the first read. For `takesOver`, see
+   * `MessagesOptions`.
    *
    * @throws {@link ConclaveError} `already-listening`
    */
@@ -30,10 +36,10 @@ export interface EndpointClient {
   close(): Promise<void>;
 }
 
-/** The subscription to *deliveries*: received messages, which come again until the app acknowledges them. */
+/** The subscription to *deliveries*: received messages, which are redelivered until the app acknowledges them. */
 export interface DeliverySubscription {
-  /** The next delivery; `undefined` after `cancel` or when the endpoint was closed. */
+  /** Resolves with the next delivery, or with `undefined` after `cancel` or once the endpoint has closed. */
   next(): Promise<RawDelivery | undefined>;
-  /** Frees the subscription for the next caller. */
+  /** Releases the subscription so that another caller can acquire it. */
   cancel(): Promise<void>;
 }

@@ -1,4 +1,5 @@
-// The events of one step travel in one message, no message overtakes them, and a tab notices if one is lost.
+// Tests that the events of one engine step are batched into one message, that no other message overtakes them, and that
+// a tab detects a lost message.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +9,7 @@ import { RpcServer } from "./rpc_server.ts";
 
 const events = (number, ...list) => ({ kind: "events", epoch: "e", number, events: list });
 
-/** Returns what leaves for these messages of one step. */
+/** Passes `messages` to a batcher synchronously, and returns what it sends. */
 async function sentFor(messages) {
   const sent = [];
   const batcher = new EventBatcher((message) => sent.push(message));

@@ -1,23 +1,27 @@
 /**
- * One commit of the engine causes several events, and each message between tabs passes through the browser's main process. So this joins
- * the events of one step into one message. The tab then also reads its views once for all of them.
+ * Batches the events of one engine step into a single message. One commit produces several events, and every message
+ * between tabs passes through the browser's main process. Batching also lets the receiving tab refresh its views once
+ * for all of the events.
  */
 import type { SendMessage, TabMessage } from "./protocol.js";
 
-/** A message that has this many events takes no further ones. */
+/** The number of events at which a batch is flushed immediately. */
 const EVENTS_MAX = 64;
 
-/** Sends the owner's messages to one tab. */
+/** Sends the store owner's messages to one tab, batching events. */
 export class EventBatcher {
   readonly #post: SendMessage;
-  /** By the number of their watch. */
+  /** The pending batches, keyed by the number of the `watch` request that they belong to. */
   readonly #waiting = new Map<number, TabMessage & { kind: "events" }>();
 
   constructor(post: SendMessage) {
     this.#post = post;
   }
 
-  /** Events wait for the next microtask. Any other message leaves at once, behind them. */
+  /**
+   * Sends a message. Events are buffered until the next microtask. Any other message is sent immediately, after
+   * flushing the buffered events.
+   */
   send(message: TabMessage): void {
     if (message.kind !== "events") {
       this.flush();
@@ -30,7 +34,7 @@ export class EventBatcher {
     if (events.length >= EVENTS_MAX) this.flush();
   }
 
-  /** Sends the waiting events now. */
+  /** Sends the buffered events immediately. */
   flush(): void {
     const waiting = [...this.#waiting.values()];
     this.#waiting.clear();

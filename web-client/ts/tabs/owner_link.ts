@@ -1,8 +1,9 @@
 /**
- * Only one of a store's tabs, the *owner*, runs the engine. It can change at any time, and an app's calls and watchers must not notice.
- * This keeps them while there is no owner, and passes them to each new one.
+ * Hides changes of store owner (the one tab that runs the engine) from an app's calls and watchers. The owner can
+ * change at any time, so this holds calls and watchers while there is none, and hands them to each new one.
  *
- * Sending a call again is safe: posts carry their id, acknowledgments are idempotent, and the subscription skips repeated deliveries.
+ * Resending a call is safe: posts carry their own id, acknowledgements are idempotent, and the subscription skips
+ * duplicate deliveries.
  */
 import type { RoleEvent } from "../rules/events.js";
 import type { Level } from "../rules/log/logger.js";
@@ -17,7 +18,7 @@ type Role = RoleEvent["role"];
 
 interface Watch {
   readonly logLevels: readonly Level[];
-  /** Ends the watch at the owner that last had it. */
+  /** Cancels the watch on the store owner that it was last registered with. */
   stop: (() => void) | undefined;
 }
 
@@ -28,7 +29,10 @@ export class OwnerLink {
   readonly #calls = new CallQueue();
   readonly #watches = new Map<Watcher, Watch>();
 
-  /** The current connection, or else the next one. Rejects with {@link Ended} after {@link end}. */
+  /**
+   * Resolves with the current connection to the store owner, or with the next one if there is none. Rejects with
+   * {@link Ended} after {@link end}.
+   */
   get connected(): Promise<RpcClient> {
     return this.#connected.promise;
   }
@@ -41,7 +45,7 @@ export class OwnerLink {
     return this.#calls.call(operation, args, signal);
   }
 
-  /** Reports this tab's role and the owner's events. Returns a function that stops watching. */
+  /** Reports this tab's role and the store owner's events to `watcher`. Returns a function that stops watching. */
   watch(watcher: Watcher, logLevels: readonly Level[]): () => void {
     watcher([{ kind: "role", role: this.#current?.role ?? "waiting" }]);
     this.#watches.set(watcher, { logLevels, stop: this.#current?.rpc.watch(watcher, logLevels) });
@@ -51,7 +55,7 @@ export class OwnerLink {
     };
   }
 
-  /** Handles a message from the current owner. */
+  /** Handles a message from the current store owner. */
   receive(message: TabMessage): void {
     this.#current?.rpc.receive(message);
   }
@@ -76,7 +80,10 @@ export class OwnerLink {
     this.#report("waiting");
   }
 
-  /** Fails the calls until the next {@link connect}, and tells the watchers why. The tab must be disconnected already. */
+  /**
+   * Rejects calls until the next {@link connect}, and notifies the watchers that storage is full. The tab must already
+   * be disconnected.
+   */
   pause(full: Ended, delayMs: number): void {
     this.#calls.end(full);
     const since = Date.now();
@@ -86,7 +93,7 @@ export class OwnerLink {
       watcher([{ kind: "connection", state: "offline", detail, ...times, isStorageFull: true }]);
   }
 
-  /** Fails every unanswered and every later call. */
+  /** Disconnects, and rejects all pending and future calls. */
   end(ended: Ended): void {
     this.disconnect();
     this.#connected.reject(ended);

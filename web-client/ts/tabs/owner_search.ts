@@ -1,6 +1,6 @@
 /**
- * A tab that does not get the store's lock must find the tab that has it, the *owner*, and must not wait for ever if that tab never
- * answers. This sends `hello`, limits the wait, and has the channel on which the owner answers.
+ * Finds the store owner (the tab that holds the store's lock) on behalf of a tab that did not get the lock. Sends
+ * `hello`, holds the channel on which the owner responds, and applies a timeout in case it never does.
  */
 import { Deferred } from "../rules/util/deferred.js";
 import type { Channel } from "../hosts/host.js";
@@ -9,22 +9,22 @@ import { type TabMessage, withVersion } from "./protocol.js";
 /** How long a tab waits for the first message from the store's owner. */
 const OWNER_WAIT_MS = 10_000;
 
-/** How long a tab that does not share waits for the lock. After a reload, the old page may still hold it. */
+/** How long a tab that does not share its store waits for the lock. After a reload, the old page may still hold it. */
 const LOCK_WAIT_MS = 1500;
 
 interface OwnerSearchOptions {
-  /** A random name for this tab. */
+  /** A random id for this tab. */
   readonly tab: string;
   readonly isShared: boolean;
   readonly storeChannel: Channel;
-  /** The channel between this tab and the owner. The search closes it. */
+  /** The channel between this tab and the store owner. `OwnerSearch.close` closes it. */
   readonly ownChannel: Channel;
 }
 
 export class OwnerSearch {
   readonly #options: OwnerSearchOptions;
   readonly #timerStopped = new Deferred();
-  /** Set while the owner is this page's own worker. */
+  /** Sends a message over the port to this page's own worker. Set only while that worker is the store owner. */
   #sendToWorker: Channel["postMessage"] | undefined;
 
   constructor(options: OwnerSearchOptions) {
@@ -36,7 +36,10 @@ export class OwnerSearch {
     if (isShared) storeChannel.postMessage(withVersion({ kind: "hello", tab }));
   }
 
-  /** An owner has welcomed this tab: on its worker's port if `sendToWorker` is given, or else on its channel. Calls go the same way. */
+  /**
+   * Records how the store owner's `welcome` arrived, so that calls take the same route: the worker's port if
+   * `sendToWorker` is given, and this tab's channel otherwise.
+   */
   welcomed(sendToWorker: Channel["postMessage"] | undefined): void {
     this.#sendToWorker = sendToWorker;
   }
@@ -46,7 +49,10 @@ export class OwnerSearch {
     else this.#options.ownChannel.postMessage(withVersion(message));
   }
 
-  /** Calls `onTimeout` unless {@link stopTimer} is called in time, or has been called already. */
+  /**
+   * Starts the timeout for finding a store owner. `onTimeout` is called unless {@link stopTimer} is called in time, or
+   * has been called already.
+   */
   startTimer(onTimeout: () => void): void {
     const { isShared } = this.#options;
     const timer = setTimeout(onTimeout, isShared ? OWNER_WAIT_MS : LOCK_WAIT_MS);

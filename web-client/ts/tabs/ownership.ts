@@ -1,6 +1,6 @@
 /**
- * The tab that holds a store's lock, the *owner*, runs the endpoint for all tabs, and must let go of everything when it stops. This is all
- * that it has only during that time: the endpoint, and a session for each attached tab.
+ * The state that a tab has only while it is the store owner: the endpoint, and a session for each attached tab. The tab
+ * that holds the store's lock runs the endpoint for all tabs, and must release all of this when it stops.
  */
 import type { ConclaveError } from "../rules/errors.js";
 import { Deferred } from "../rules/util/deferred.js";
@@ -14,12 +14,12 @@ import { agentField, type Sharing, TOO_MANY_TABS } from "./welcome.js";
 
 export class Ownership {
   readonly #endpoint: LocalEndpoint;
-  /** A random name for this period of ownership. Messages with another one were meant for an earlier owner. */
+  /** A random id for this term as store owner. Messages with a different epoch were meant for an earlier owner. */
   readonly #epoch: string;
   readonly #peers: Peers;
   readonly #sharing: Sharing;
   readonly #server: RpcServer;
-  /** The attached tabs, each with a function that closes its session. */
+  /** Maps each attached tab to a function that closes its session. */
   readonly #sessions = new Map<string, () => void>();
   readonly #failedToClose = new Deferred<never>();
 
@@ -31,14 +31,14 @@ export class Ownership {
     this.#server = new RpcServer(endpoint, epoch, () => peers.flush());
   }
 
-  /** Starts the session for the owner's own calls, which needs no channel. */
+  /** Starts an in-memory session for the owning tab's own calls, and returns its client. */
   acceptSelf(): RpcClient {
     const session = this.#server.accept((message) => rpc.receive(message));
     const rpc = new RpcClient(this.#epoch, session.receive);
     return rpc;
   }
 
-  /** Starts a session for a tab that sent `hello`, in place of any that the tab had. */
+  /** Starts a session for a tab that sent `hello`, replacing any existing session with that tab. */
   accept(tab: string): void {
     this.#sessions.get(tab)?.();
     const epoch = this.#epoch;
@@ -67,7 +67,10 @@ export class Ownership {
     channel.postMessage(withVersion({ kind: "welcome", epoch, agent: agentField(this.#sharing) }));
   }
 
-  /** Closes the sessions of the other tabs. The owner's own session stays, to get the endpoint's last answers. */
+  /**
+   * Closes the sessions of the other tabs. The owning tab's own session stays open to receive the endpoint's final
+   * responses.
+   */
   closeSessions(): void {
     for (const closeSession of [...this.#sessions.values()]) closeSession();
   }
@@ -82,13 +85,13 @@ export class Ownership {
   }
 
   /**
-   * Calls `onClosed` when the endpoint has closed, and resolves with its failure, if it had one. Rejects if {@link closeEndpoint}
-   * fails, so that the tab still releases the lock.
+   * Waits for the endpoint to close, calls `onClosed`, and resolves with the endpoint's failure, if any. Rejects if
+   * {@link closeEndpoint} fails, so that the tab still releases the lock.
    */
   ended(onClosed: () => void): Promise<ConclaveError | undefined> {
     const answered = this.#endpoint.closed.then(async (failure) => {
       onClosed();
-      // Only the endpoint's last answers show whether a pending post was recorded.
+      // Wait for the endpoint's final responses, because only they show whether a pending post was recorded.
       await this.#endpoint.answered();
       return failure;
     });

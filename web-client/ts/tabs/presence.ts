@@ -1,10 +1,11 @@
 /**
- * A tab can leave its store and enter it again: when the browser suspends the page, or after a fault of the database. The work of one
- * visit must have stopped before that of the next begins, or the tab would wait for its own locks. This keeps the visits in order.
+ * Serialises a tab's *visits*, the periods between joining its store and leaving it. A tab leaves and rejoins when the
+ * browser suspends the page, or after a database fault. Each visit must have stopped before the next one starts, or the
+ * tab would wait for its own locks.
  */
 import { startTimer } from "../time/timer.js";
 
-/** The reason for leaving a store for a while: until the page resumes, or until the tab tries again after a fault. */
+/** The abort reason for leaving a store temporarily, until the page resumes or the tab retries after a fault. */
 export const SUSPENDED = Symbol("the page is suspended");
 
 export class Presence {
@@ -13,12 +14,15 @@ export class Presence {
   #left: Promise<unknown> = Promise.resolve();
   #cancelResume: (() => void) | undefined;
 
-  /** `visit` does the tab's work until its signal aborts, and resolves when it has released its locks. It must not reject. */
+  /**
+   * Takes the function that runs one visit to the store. `visit` must do the tab's work until its signal aborts,
+   * resolve once it has released its locks, and never reject.
+   */
   constructor(visit: (signal: AbortSignal) => Promise<unknown>) {
     this.#visit = visit;
   }
 
-  /** Resolves when the latest visit has stopped. */
+  /** Resolves once the tab's latest visit to the store has stopped and released its locks. */
   get left(): Promise<unknown> {
     return this.#left;
   }
@@ -34,7 +38,7 @@ export class Presence {
     this.#current.abort(reason);
   }
 
-  /** Enters again, if the tab has left only because it was suspended. */
+  /** Rejoins the store if the tab left it with the reason `SUSPENDED`. */
   resume(): void {
     if (this.#current.signal.reason === SUSPENDED) this.enter();
   }

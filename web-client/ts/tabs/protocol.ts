@@ -1,24 +1,25 @@
 /**
- * Only one of a store's tabs, the *owner*, runs the engine, and the others must reach it. These are the messages between the tabs, and
+ * The messages that a store's tabs exchange in order to reach the store owner (the one tab that runs the engine), and
  * their parser.
  *
- * The store's channel carries `hello` (a tab looks for the owner) and `owner` (the owner's state). Each tab also has its own
- * channel to the owner, which starts with `welcome`. There the tab sends `call`, `abort` and `bye`, and the owner sends
- * `response`, `failure` and `events`. These carry an epoch that names one period of ownership, so stale messages are dropped.
- * Between a page and its own worker, the same messages take a port; see `direct_port.ts`.
+ * The store's channel carries `hello` (a tab is looking for the owner) and `owner` (the owner's state). Each tab also
+ * has a private channel to the owner, which starts with `welcome`. On that channel the tab sends `call`, `abort` and
+ * `bye`, and the owner sends `response`, `failure` and `events`. These carry an epoch, which identifies one term of
+ * ownership, so that stale messages can be dropped. Between a page and its own worker, the same messages travel over a
+ * port; see `direct_port.ts`.
  */
 
 /**
- * The version of the tab protocol. Tabs with different versions do not work together: the lower one gives way. Raise it when an
- * operation changes, or the format of the package's `Endpoint.values`. Otherwise a tab would write the new format through an owner that
- * has not migrated the store.
+ * The version of the tab protocol. Tabs with different versions cannot cooperate, so the older one yields. Increment it
+ * when an operation changes, or when the format of this package's entries in `Endpoint.values` does. Otherwise a tab
+ * could write the new format through a store owner that has not migrated the store.
  */
 export const PROTOCOL = 14;
 
-/** The maximum number of open calls per tab, including watches. */
+/** The maximum number of in-flight calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;
 
-/** The fields of every message, by its kind. */
+/** The field types of each kind of message. */
 const FIELDS = {
   hello: { tab: "string" },
   owner: { epoch: "string", state: "string" },
@@ -28,7 +29,10 @@ const FIELDS = {
   bye: { epoch: "string" },
   response: { epoch: "string", number: "number", result: "any" },
   failure: { epoch: "string", number: "number", failure: "object" },
-  /** `offset` counts the watch's earlier events, so that a tab notices a lost message. */
+  /**
+   * A batch of events for one watch. `offset` is the number of events sent before it, which lets a tab detect a lost
+   * message.
+   */
   events: { epoch: "string", number: "number", offset: "number", events: "array" },
 } as const;
 
@@ -42,7 +46,7 @@ interface Types {
 
 type Fields = typeof FIELDS;
 
-/** A message of this protocol. */
+/** A message between the tabs of a store. */
 export type TabMessage = {
   [Kind in keyof Fields]: { readonly kind: Kind } & {
     readonly [Name in keyof Fields[Kind]]: Fields[Kind][Name] extends keyof Types ? Types[Fields[Kind][Name]] : never;
@@ -52,7 +56,7 @@ export type TabMessage = {
 /** Sends a message to the other end. */
 export type SendMessage = (message: TabMessage) => void;
 
-/** The state that an owner announces for its epoch. */
+/** The state that a store owner broadcasts to the other tabs. */
 export type OwnerState = "opening" | "open" | "leaving";
 
 /** Adds the protocol version to an outgoing message. */
@@ -60,17 +64,20 @@ export function withVersion(message: TabMessage): object {
   return { protocol: PROTOCOL, ...message };
 }
 
-/** A sign of life from a tab with another protocol version. */
+/** A message from a tab with a different protocol version, reduced to what can be understood across versions. */
 export type ForeignMessage = "newer" | "older-owner" | "older-hello";
 
-/** Validates an incoming message. Returns `undefined` for one that is not valid, or that says nothing across versions. */
+/**
+ * Validates an incoming message. Returns `undefined` if it is invalid, or if it comes from another protocol version and
+ * has no meaning across versions.
+ */
 export function parse(data: unknown): TabMessage | ForeignMessage | undefined {
   if (typeof data !== "object" || data === null) return undefined;
   const message = data as Record<string, unknown>;
   const { protocol, kind, state } = message;
   if (typeof kind !== "string" || !Object.hasOwn(FIELDS, kind)) return undefined;
   if (protocol !== PROTOCOL) {
-    // `hello`, `welcome` and `owner` must be recognizable in every protocol version.
+    // `hello`, `welcome` and `owner` must stay recognisable in every protocol version.
     const isOwner = kind === "welcome" || (kind === "owner" && state !== "leaving");
     if (typeof protocol !== "number" || !(isOwner || kind === "hello")) return undefined;
     return protocol > PROTOCOL ? "newer" : isOwner ? "older-owner" : "older-hello";

@@ -1,26 +1,29 @@
 /**
- * Several tabs may want to read an endpoint's messages, but only one may handle each. This runs in the tab that has the engine, and decides
- * which tab gets the one subscription to *deliveries*, the unacknowledged messages.
+ * Decides which tab gets the single subscription to *deliveries* (unacknowledged messages). Several tabs may want to
+ * read an endpoint's messages, but only one may handle each. Runs in the tab that runs the engine.
  *
- * The reader with the highest rank is active, and the others wait inside `next`. A reader that is handling a delivery stays active until it
- * asks for the next one, so two tabs never handle one message at once.
+ * The highest-ranked reader is active, and the others wait inside `next`. A reader that is handling a delivery stays
+ * active until it requests the next one, so two tabs never handle the same message concurrently.
  */
 import { settlementOf } from "../rules/util/settlement.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { Deferred } from "../rules/util/deferred.js";
 
-/** One iteration of `Endpoint.messages`. */
+/** One loop over `Endpoint.messages`. */
 export interface Reader {
-  /** The time at which the loop began, if it has `takeOver`, so the newest such loop wins. Otherwise 0. */
+  /**
+   * The reader's priority: the loop's start time if it set `takeOver`, so that the newest such loop wins, and 0
+   * otherwise.
+   */
   readonly rank: number;
 }
 
 export class Readers {
   readonly #endpoint: LocalEndpoint;
-  /** Ascending by rank, then by arrival. It has at most one reader for each tab. */
+  /** The readers, at most one per tab, in ascending order of rank and then of arrival. */
   #readers: Reader[] = [];
   #active: { readonly reader: Reader; isHandling: boolean } | undefined;
-  /** The id of the active reader's subscription at the endpoint. */
+  /** Resolves with the id of the active reader's subscription on the endpoint. */
   #subscription: Promise<unknown> = Promise.resolve();
   #changed = new Deferred();
 
@@ -42,7 +45,10 @@ export class Readers {
     this.#chooseActive();
   }
 
-  /** Waits until the reader is active and has a delivery. Returns `undefined` when the reader has left or the endpoint has ended. */
+  /**
+   * Waits until `reader` is active and a delivery is available, and returns the delivery. Returns `undefined` if the
+   * reader has left or the endpoint has ended.
+   */
   async next(reader: Reader): Promise<unknown> {
     if (this.#active?.reader === reader) {
       this.#active.isHandling = false;
@@ -66,13 +72,14 @@ export class Readers {
     const reader = this.#readers.at(-1);
     if (active?.reader === reader || (active?.isHandling === true && this.#readers.includes(active.reader))) return;
     this.#active = reader && { reader, isHandling: false };
-    // A new subscription starts at the oldest unacknowledged delivery.
-    // Expected: `closed`, from an endpoint that has ended and has no subscription to cancel.
+    // Resubscribe, so that the new reader starts at the oldest unacknowledged delivery.
+    //
+    // Expected: `closed`, if the endpoint has ended and so has no subscription to cancel.
     this.#subscription = this.#subscription
       .then((id) => active && this.#endpoint.call("unsubscribe", [id]))
       .catch(() => undefined)
       .then(() => reader && this.#endpoint.call("subscribe", []));
-    // `next` reports a failure.
+    // If subscribing fails, `next` reports the error.
     void settlementOf(this.#subscription);
   }
 }

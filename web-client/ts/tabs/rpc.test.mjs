@@ -1,4 +1,5 @@
-// Calls between the tabs of one store, without a browser: the parser, the RPC client and server, the subscription.
+// Tests calls between the tabs of one store, without a browser: the parser, the RPC client and server, and the
+// subscription.
 
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
@@ -98,7 +99,7 @@ describe("messages between tabs", () => {
     assert.deepEqual(
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
-        // Raise `PROTOCOL` with any change below.
+        // Increment `PROTOCOL` whenever anything below changes.
         protocol: 14,
         values: 5,
         operations:
@@ -240,7 +241,10 @@ describe("an RPC client of the owner", () => {
 });
 
 describe("the readers of several tabs", () => {
-  /** A fake endpoint with the module's rules: one subscriber, who starts at the oldest unacknowledged delivery. */
+  /**
+   * A fake endpoint that follows the wasm module's rules: it has one subscriber, which starts at the oldest
+   * unacknowledged delivery.
+   */
   class Deliveries {
     unacknowledged = [];
     #reader;
@@ -266,7 +270,10 @@ describe("the readers of several tabs", () => {
     }
   }
 
-  /** An owner. `tab(rank)` connects a tab that reads; its `got` lists the letters, and `read()` asks for one more. */
+  /**
+   * Creates a store owner. `tab(rank)` connects a reading tab, whose `got` lists the letters received and whose
+   * `read()` requests one more.
+   */
   const owner = (flushLocks = async () => undefined) => {
     const endpoint = new Deliveries();
     const server = new RpcServer(endpoint, "epoch", flushLocks);
@@ -355,7 +362,7 @@ describe("the readers of several tabs", () => {
 });
 
 describe("a subscription over several owners", () => {
-  /** Creates a subscription whose owners the test starts. */
+  /** Creates a subscription, and lets the test start each successive store owner. */
   const subscription = () => {
     let arrived;
     let next = new Promise((resolve) => (arrived = resolve));
@@ -366,7 +373,7 @@ describe("a subscription over several owners", () => {
         () => next,
         () => undefined,
       ),
-      /** Starts an owner, which accepts the subscription. */
+      /** Starts a new store owner, which accepts the subscription. */
       async comes() {
         const endpoint = new Scripted();
         const owner = { endpoint, ...connectTo(endpoint, `epoch ${owners.length}`) };

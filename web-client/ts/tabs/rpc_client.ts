@@ -1,7 +1,7 @@
 /**
- * Several tabs can open one store, but only one of them, the *owner*, runs the engine. So every call of an endpoint is a remote procedure
- * call, also in the owner's own tab. This sends a tab's calls to one owner, and matches the responses. Each new owner gets a new
- * instance.
+ * Sends a tab's calls to the store owner and matches up the responses. Several tabs can open a store but only the owner
+ * runs the engine, so every endpoint call is a remote procedure call, even in the owning tab. Each new owner gets a new
+ * client.
  */
 import type { Level } from "../rules/log/logger.js";
 import { fromCore } from "../wasm/core_errors.js";
@@ -10,17 +10,20 @@ import type { Watcher } from "../owner/messages.js";
 import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
 import { tooManyCalls } from "./call_errors.js";
 
-/** The rejection of a call whose owner went away. The call should be sent to the next owner. */
+/** The rejection reason for a call whose store owner went away. The call should be resent to the next owner. */
 export const DISCONNECTED = Symbol("the owner is gone");
 
-/** Shared by all clients in this context, so that a late response to an earlier client matches no call of a later one. */
+/**
+ * The last call number issued. Shared by all clients in this JavaScript context, so that a late response to an earlier
+ * client cannot match a later client's call.
+ */
 let lastNumber = 0;
 
 export class RpcClient {
-  /** Names the owner's period of ownership. */
+  /** The id of the store owner's term of ownership. */
   readonly epoch: string;
   readonly disconnected = new Deferred();
-  /** `undefined` after `disconnect`. */
+  /** Sends a message to the store owner. `undefined` after `disconnect`. */
   #post: SendMessage | undefined;
   readonly #pending = new Map<number, Deferred<unknown>>();
   readonly #watchers = new Map<number, (message: TabMessage & { kind: "events" }) => void>();
@@ -30,7 +33,9 @@ export class RpcClient {
     this.#post = post;
   }
 
-  /** Rejects with {@link DISCONNECTED} if the owner goes away before it responds. */
+  /**
+   * Calls `operation` on the store owner. Rejects with {@link DISCONNECTED} if the owner goes away before responding.
+   */
   call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     if (this.#post === undefined) return Promise.reject(DISCONNECTED);
     if (this.#pending.size + this.#watchers.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCalls(operation));
@@ -49,7 +54,10 @@ export class RpcClient {
     return response.promise.finally(() => signal.removeEventListener("abort", abort));
   }
 
-  /** Returns a function that stops watching. If a message shows that one was lost, the watch begins again, as it would at a new owner. */
+  /**
+   * Subscribes `watcher` to the store owner's events, and returns a function that unsubscribes it. If a gap in the
+   * offsets reveals a lost message, the watch restarts as it would with a new owner.
+   */
   watch(watcher: Watcher, logLevels: readonly Level[] = []): () => void {
     const { epoch } = this;
     let number: number;
@@ -74,14 +82,17 @@ export class RpcClient {
     return stop;
   }
 
-  /** Handles a message from the owner. */
+  /** Handles a message from the store owner. */
   receive(message: TabMessage): void {
     if (message.kind === "response") this.#remove(message.number)?.resolve(message.result);
     else if (message.kind === "failure") this.#remove(message.number)?.reject(fromCore(message.failure));
     else if (message.kind === "events") this.#watchers.get(message.number)?.(message);
   }
 
-  /** Call this when the owner is gone, or when this tab leaves it. */
+  /**
+   * Rejects all pending calls with `DISCONNECTED` and drops the watchers. Call it when the store owner is gone, or when
+   * this tab detaches from it.
+   */
   disconnect(): void {
     this.#post = undefined;
     this.#watchers.clear();

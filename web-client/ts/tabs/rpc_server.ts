@@ -1,6 +1,6 @@
 /**
- * Several tabs can open one store, but only one of them, the *owner*, runs the engine. This runs the calls of all tabs there, and the
- * owner's own calls take the same path. `rpc_client.ts` is the other side.
+ * Executes every tab's calls in the store owner, the one tab that runs the engine. The owning tab's own calls take the
+ * same path. `rpc_client.ts` is the other side.
  */
 import { toCore } from "../wasm/core_errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
@@ -13,13 +13,16 @@ import { alreadyListening, tooManyCalls } from "./call_errors.js";
 /** The server's end of the connection to one tab. */
 export interface RpcSession {
   receive(message: TabMessage): void;
-  /** Aborts the tab's calls and frees its subscription. */
+  /** Aborts the tab's calls and releases its subscription. */
   close(): void;
 }
 
 export class RpcServer {
   readonly #endpoint: LocalEndpoint;
-  /** A random name for this tab's period of ownership. Every answer has it, so that a tab can drop those of an earlier owner. */
+  /**
+   * A random id for this tab's term as store owner. Every response carries it, so that tabs can drop responses from an
+   * earlier owner.
+   */
   readonly #epoch: string;
   readonly #readers: Readers;
   /** Resolves once every tab that has already died has been detected. */
@@ -37,18 +40,21 @@ export class RpcServer {
     const open = new Map<number, AbortController>();
     let isClosed = false;
     const epoch = this.#epoch;
-    // A tab keeps only its latest subscription, so one that it cancelled while subscribing cannot block the next.
+    // Keep only the tab's latest subscription, so that one cancelled while still subscribing cannot block the next.
     let subscription: (Reader & { readonly id: number }) | undefined;
     const unsubscribe = (): void => {
       if (subscription !== undefined) this.#readers.leave(subscription);
       subscription = undefined;
     };
-    /** Of several readers of messages, the one with the highest rank gets them. Without a rank, the tab wants to be the only one. */
+    /**
+     * Registers the tab as a message reader. Among several readers, the highest rank gets the messages. Without a rank,
+     * the request is exclusive and fails if there is another reader.
+     */
     const subscribe = async (id: number, rank: unknown): Promise<number> => {
       unsubscribe();
       const hasRank = Number.isFinite(rank);
       const mine = (subscription = { id, rank: hasRank ? Number(rank) : 0 });
-      // The other reader may be a tab that died just now.
+      // The existing reader may belong to a tab that has just died, so detect dead tabs before rejecting.
       if (!hasRank && !this.#readers.isEmpty) await this.#flushLocks();
       if (!hasRank && !this.#readers.isEmpty) throw alreadyListening();
       if (subscription === mine) this.#readers.join(mine);
@@ -63,13 +69,13 @@ export class RpcServer {
     };
     const run = async ({ number, operation, args }: TabMessage & { kind: "call" }): Promise<void> => {
       if (isClosed || open.has(number)) return;
-      // An aborted call still counts until it has finished here.
+      // An aborted call still counts towards the limit until it has finished here.
       if (open.size >= IN_FLIGHT_MAX)
         return post({ kind: "failure", epoch, number, failure: toCore(tooManyCalls(operation)) });
       const controller = new AbortController();
       const { signal } = controller;
       open.set(number, controller);
-      // A tab forgets a call when it aborts it, so nobody would read the answer.
+      // A tab forgets a call when it aborts it, so there is no point in responding.
       const answer = (message: TabMessage): void => {
         if (!signal.aborted) post(message);
       };

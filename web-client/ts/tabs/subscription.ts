@@ -1,6 +1,7 @@
 /**
- * The tab that runs the engine, the store's *owner*, can close while another tab reads messages. So a tab's subscription to deliveries
- * continues with the next owner, and neither loses nor repeats a delivery.
+ * A tab's subscription to deliveries, which survives a change of store owner (the tab that runs the engine). If the
+ * owner closes while this tab is reading messages, the subscription resumes with the next owner without losing or
+ * repeating a delivery.
  */
 import { abortable } from "../rules/util/abort.js";
 import type { RawDelivery } from "../owner/messages.js";
@@ -11,24 +12,33 @@ import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 export class TabSubscription implements DeliverySubscription {
   readonly #connected: () => Promise<RpcClient>;
   readonly #free: () => void;
-  /** The priority among the readers of all tabs; see `readers.ts`. Without one, another reader is an error. */
+  /**
+   * This reader's priority among the readers of all tabs; see `readers.ts`. If it is `undefined`, subscribing fails
+   * when another reader exists.
+   */
   #rank: number | undefined;
   readonly #cancelled = new AbortController();
   /** The first attempt to subscribe. */
   #begun: Promise<void> | undefined;
-  /** The owner that has the subscription, and the subscription's id there. */
+  /** The store owner that currently holds this subscription, and the id that it assigned. */
   #current: { readonly rpc: RpcClient; readonly id: unknown } | undefined;
-  /** The tokens of unacknowledged deliveries, to skip them when a new owner sends them again. */
+  /**
+   * The tokens of deliveries that were returned but not yet acknowledged, so that they are skipped when a new store
+   * owner redelivers them.
+   */
   readonly #delivered = new Set<string>();
 
-  /** `connected` gives the current connection to an owner, or the next one; `free` is called when the subscription has ended. */
+  /**
+   * Creates a subscription that starts on the first `next`. `connected` resolves with the current or next connection to
+   * a store owner, and `free` is called when the subscription ends.
+   */
   constructor(connected: () => Promise<RpcClient>, free: () => void, rank?: number) {
     this.#connected = connected;
     this.#free = free;
     this.#rank = rank;
   }
 
-  /** Subscribes at the current owner, unless the endpoint has ended or the subscription is cancelled. */
+  /** Subscribes with the current store owner, unless the endpoint has ended or the subscription has been cancelled. */
   async #subscribe(): Promise<void> {
     const wasReading = this.#current !== undefined;
     this.#current = undefined;
@@ -38,7 +48,8 @@ export class TabSubscription implements DeliverySubscription {
         const id = await rpc.call("subscribe", [this.#rank ?? null]).catch(ignoreDisconnect);
         if (id !== undefined) this.#current = { rpc, id };
       }
-      // Another reader may reach the next owner first.
+      // Take a rank from now on, so that resubscribing does not fail if another reader reaches the next store owner
+      // first.
       this.#rank ??= 0;
       // `cancel` was called while subscribing.
       if (this.#cancelled.signal.aborted) await this.cancel();
@@ -55,7 +66,7 @@ export class TabSubscription implements DeliverySubscription {
     while (!signal.aborted && this.#current !== undefined) {
       const { rpc, id } = this.#current;
       const delivery = (await rpc.call("next", [id]).catch(ignoreDisconnect)) as RawDelivery | undefined;
-      // A delivery that was on its way belongs to the next reader.
+      // If the subscription was cancelled meanwhile, leave the in-flight delivery to the next reader.
       if (signal.aborted) break;
       if (delivery) {
         const [token] = delivery;
@@ -64,7 +75,8 @@ export class TabSubscription implements DeliverySubscription {
           return delivery;
         }
       } else {
-        // The owner's endpoint ended. Continue at the next owner, unless this tab's endpoint has ended too.
+        // The store owner's endpoint has ended. Resubscribe with the next owner, unless this tab's endpoint has ended
+        // too.
         await rpc.disconnected.promise;
         await this.#subscribe();
       }
@@ -79,7 +91,7 @@ export class TabSubscription implements DeliverySubscription {
       await this.#current.rpc.call("unsubscribe", [this.#current.id]).catch(ignoreDisconnect);
   }
 
-  /** Call this when the acknowledgment of a token is stored. */
+  /** Stops tracking a delivery's token. Call it once the acknowledgement has been stored. */
   forget(token: string): void {
     this.#delivered.delete(token);
   }

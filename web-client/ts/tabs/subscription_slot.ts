@@ -1,6 +1,7 @@
 /**
- * An endpoint has at most one loop that reads its messages. After a hot reload, the replaced code still has its endpoint and its loop,
- * on the same store. So a loop that takes over also ends the loops of this context's other endpoints of that store.
+ * Limits each endpoint to one message-reading loop. After a hot reload, the replaced code still has its own endpoint
+ * and loop on the same store, so a loop that takes over also ends the loops of that store's other endpoints in this
+ * JavaScript context.
  */
 import type { Log } from "../rules/log/log.js";
 import type { Host } from "../hosts/host.js";
@@ -9,8 +10,8 @@ import type { RpcClient } from "./rpc_client.js";
 import { TabSubscription } from "./subscription.js";
 
 /**
- * A slot holds one endpoint's loop. These are the open slots of each host. The map is weak, because a Durable Object that is reset never
- * closes its slot.
+ * The open slots of each host, where a slot holds one endpoint's message loop. The map is weak because a Durable Object
+ * that is reset never closes its slot.
  */
 const slots = new WeakMap<Host, Set<SubscriptionSlot>>();
 
@@ -28,23 +29,26 @@ export class SubscriptionSlot {
     slots.set(host, this.#neighbours);
   }
 
-  /** `connected` gives the current connection to the tab that runs the engine (the *owner*), or the next one. */
+  /**
+   * Creates the endpoint's subscription to deliveries. Throws `already-listening` if it already has one and `takesOver`
+   * is false. `connected` resolves with the current or next connection to the store owner.
+   */
   subscribe(takesOver: boolean, connected: () => Promise<RpcClient>): TabSubscription {
     if (takesOver) {
-      // These loops end and do not pause: code that a hot reload has replaced must never run again.
+      // End the other loops instead of pausing them, because code replaced by a hot reload must never run again.
       for (const slot of this.#neighbours)
         if (slot.#store === this.#store) slot.#subscription?.cancel().catch(this.#log.onFailure("unsubscribing"));
     } else if (this.#subscription !== undefined) throw alreadyListening();
     const free = (): void => {
       if (this.#subscription === subscription) this.#subscription = undefined;
     };
-    // The time tells every later owner which reader is the newest.
+    // Using the time as the rank lets any later store owner tell which reader is the newest.
     const subscription = new TabSubscription(connected, free, takesOver ? Date.now() : undefined);
     this.#subscription = subscription;
     return subscription;
   }
 
-  /** Call this when the acknowledgment of a token is stored. */
+  /** Stops tracking a delivery's token. Call it once the acknowledgement has been stored. */
   forget(token: string): void {
     this.#subscription?.forget(token);
   }

@@ -1,9 +1,10 @@
 /**
- * Several tabs can open one store, but only one, the *owner*, may run its endpoint. `TabClient` hides that from `Endpoint`: it sends each
- * call to the owner, and runs the endpoint when this tab becomes the owner.
+ * Connects an `Endpoint` to the engine, whichever tab runs it. Several tabs can open a store, but only the *store
+ * owner* may run its endpoint. `TabClient` sends each call to the owner, and runs the endpoint itself when this tab
+ * becomes the owner.
  *
- * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or crashes. `election.ts`
- * has the phases and makes the decisions, and this class carries them out. Start at `#visit`.
+ * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or
+ * crashes. `election.ts` tracks the phases and makes the decisions, and this class carries them out. Start at `#visit`.
  */
 import { type ConclaveError, hasCode } from "../rules/errors.js";
 import type { Log } from "../rules/log/log.js";
@@ -33,22 +34,31 @@ import { SubscriptionSlot } from "./subscription_slot.js";
 import type { Sharing } from "./welcome.js";
 import type { RunningWorker } from "./worker_host.js";
 
-/** The exponential backoff while the storage is full. Each attempt verifies the store again. */
+/** The exponential backoff between attempts to reopen while storage is full. Each attempt verifies the store again. */
 const FULL_RETRY_MS = { first: 1_000, longest: 30_000 };
 
-/** How a tab joins a store. */
+/** Options for joining a store from a tab. */
 export interface TabOptions extends Sharing {
   readonly host: Host;
   /** The store's name. */
   readonly store: string;
   readonly log: Log;
-  /** In place of the host's, for a worker that has a port to its page. */
+  /** Overrides the host's `Peers`. Used by a worker that has a direct port to its page. */
   readonly peers?: Peers;
-  /** Whether a full storage only pauses the endpoint. A worker ends, and its page pauses. */
+  /**
+   * Whether running out of storage pauses the endpoint instead of ending it. A worker's client ends, and its page's
+   * client does the pausing.
+   */
   readonly waitsForRoom?: boolean;
-  /** Runs the endpoint in this context. Called with the store's lock held. `isTakeover` says that the tab has had an owner before. */
+  /**
+   * Opens the endpoint in this JavaScript context. Called with the store's lock held. `isTakeover` is true if the tab
+   * has been connected to a store owner before.
+   */
   readonly run: (signal: AbortSignal, isTakeover: boolean) => Promise<LocalEndpoint>;
-  /** Starts a worker that queues for the lock in place of this context. Gives `undefined` if no worker can run. */
+  /**
+   * Starts a worker that queues for the store's lock on this context's behalf. Resolves with `undefined` if no worker
+   * can run.
+   */
   readonly startWorker?:
     | ((signal: AbortSignal, isTakeover: boolean, pageEnd: PageEnd) => Promise<RunningWorker | undefined>)
     | undefined;
@@ -65,15 +75,18 @@ export class TabClient implements EndpointClient {
   readonly #election: Election;
   readonly #link = new OwnerLink();
   readonly #subscription: SubscriptionSlot;
-  /** Runs the *visits*, one at a time. A visit lasts from joining the store until the tab closes, is suspended or restarts. */
+  /**
+   * Runs the tab's *visits* to the store, one at a time. A visit lasts from joining the store until the tab closes, is
+   * suspended or restarts.
+   */
   readonly #presence = new Presence((signal) => this.#visit(signal));
   readonly #restarts = new RestartLimit();
-  /** How many pauses have followed each other, and when the last one began. */
+  /** The number of consecutive pauses caused by full storage, and when the last one started. */
   #pauses = { count: 0, at: 0 };
   readonly #stopWatchingPage: readonly (() => void)[];
-  /** This tab's random name during the latest visit. */
+  /** This tab's random id, which is regenerated each time it joins the store. */
   #tab = "";
-  /** Each visit has its own search. */
+  /** The current search for the store owner. A new one is created each time the tab joins the store. */
   #search: OwnerSearch | undefined;
 
   private constructor(options: TabOptions) {
@@ -91,7 +104,10 @@ export class TabClient implements EndpointClient {
     this.#subscription = new SubscriptionSlot(host, store, log);
   }
 
-  /** Begins to become the owner, or to connect to it. Calls wait until then. */
+  /**
+   * Joins a store, either by becoming its owner or by connecting to the existing owner. Returns immediately, and calls
+   * are queued until then.
+   */
   static join(options: TabOptions): TabClient {
     const client = new TabClient(options);
     client.#presence.enter();
@@ -99,7 +115,8 @@ export class TabClient implements EndpointClient {
   }
 
   /**
-   * Resolves when the tab has an owner. If `signal` aborts, releases everything and rejects with the signal's reason.
+   * Resolves once the tab is connected to a store owner, which may be itself. If `signal` aborts, releases everything
+   * and rejects with the signal's reason.
    *
    * @throws {@link ConclaveError}.
    */
@@ -134,7 +151,7 @@ export class TabClient implements EndpointClient {
     }
   }
 
-  /** Looks for the owner and queues for the lock, both at once, until the tab leaves the store. */
+  /** Concurrently looks for the store owner and queues for the lock, until the tab leaves the store. */
   #visit(signal: AbortSignal): Promise<unknown> {
     const fail = (failure: unknown): void => {
       if (!signal.aborted) this.#fail(failure as ConclaveError);
@@ -149,9 +166,11 @@ export class TabClient implements EndpointClient {
     return Promise.all([this.#attach(tab, worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
   }
 
-  /** Opens this tab's own channel and looks for the owner. Says goodbye when the signal aborts. */
+  /**
+   * Opens this tab's private channel and looks for the store owner. Sends `bye` and disconnects when `signal` aborts.
+   */
   async #attach(tab: string, starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
-    // Enter before contacting the owner, which would otherwise take this tab for gone.
+    // Register this tab as alive before contacting the store owner, which would otherwise assume that it had gone.
     const release = await this.#peers.enter(tab, signal);
     const search = new OwnerSearch({
       tab,
@@ -160,9 +179,10 @@ export class TabClient implements EndpointClient {
       ownChannel: this.#peers.channel(tab, (data) => this.#take(this.#election.onOwnerMessage(parse(data)))),
     });
     this.#search = search;
-    // Expected: the worker's failure, with which `#queueForLock` ends this client.
+    // Expected: the worker's failure, which `#queueForLock` also sees and uses to end this client.
     starting.then((worker) => {
-      // A worker has its own timeout. Until it starts, the store may have no owner.
+      // Start the timer only without a worker. A worker has its own timeout, and the store may have no owner until it
+      // has started.
       if (worker === undefined) search.startTimer(() => this.#end(locked()));
     }, nothing);
     search.sendHello();
@@ -181,7 +201,8 @@ export class TabClient implements EndpointClient {
   /** Waits for the store's lock, then runs the endpoint. */
   async #queueForLock(starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
     const worker = await starting;
-    // Queue only when the worker has died. A failing worker frees the lock too, and taking over would hide its failure.
+    // With a worker, queue for the lock only once the worker has died. A worker that fails also releases the lock, and
+    // taking over then would hide its failure.
     if (worker !== undefined) {
       await abortable(worker.ended, signal).catch(async (thrown: unknown) => {
         await worker.close();
@@ -218,12 +239,16 @@ export class TabClient implements EndpointClient {
     this.#take(this.#election.announce("open"));
 
     const failure = await ownership.ended(() => this.#stopServing());
-    // A suspension interrupts the endpoint's writes. That failure is not the store's.
+    // Suspension interrupts the endpoint's writes. The resulting failure does not indicate a problem with the store, so
+    // it is ignored.
     if (!signal.aborted) this.#fail(failure);
     else if (failure !== undefined && signal.reason !== SUSPENDED) this.#end(failure);
   }
 
-  /** `sendToWorker` is given if the steps follow a message on the port of this page's worker. */
+  /**
+   * Carries out the steps that the election returned. `sendToWorker` is given if they were triggered by a message on
+   * the port to this page's worker.
+   */
   #take(steps: readonly Step[], sendToWorker?: Channel["postMessage"]): void {
     for (const step of steps) {
       switch (step.kind) {
@@ -260,8 +285,9 @@ export class TabClient implements EndpointClient {
   }
 
   /**
-   * After a fault of the database that may pass, the owner leaves as if it had crashed, and queues again. The calls wait meanwhile, and
-   * none sees the fault. Returns false, and does nothing, if that has happened too often.
+   * Recovers from a possibly transient database fault: the owning tab leaves the store as if it had crashed, then
+   * queues for the lock again. Calls wait in the meantime and never see the fault. Returns `false`, and does nothing,
+   * if the restart limit has been reached.
    */
   #restart(reason: string): boolean {
     const delayMs = this.#restarts.failed(Date.now());
@@ -273,8 +299,9 @@ export class TabClient implements EndpointClient {
   }
 
   /**
-   * The engine has stopped. If the storage is full, the tab leaves the store and tries again later, for as long as it is open: the person
-   * can make room at any time, and no event reports that.
+   * Handles the engine stopping, normally by ending this client. If storage is full, the tab instead leaves the store
+   * and keeps retrying for as long as it is open, because the user can free up space at any time and no event reports
+   * that.
    */
   #fail(failure: ConclaveError | undefined): void {
     if (!(this.#options.waitsForRoom && this.#link.wasEverConnected && hasCode(failure, "quota-exceeded")))
@@ -288,16 +315,20 @@ export class TabClient implements EndpointClient {
     this.#presence.resumeAfter(delayMs);
   }
 
-  /** Leaves the store. The locks, the worker and the database are released in the same event; see `hosts/browser/page_lifecycle.ts`. */
+  /**
+   * Leaves the store temporarily. The locks, the worker and the database are all released within the current event; see
+   * `hosts/browser/page_lifecycle.ts`.
+   */
   #suspend(): void {
     this.#disconnect();
     // Expected: a failure to close, which `Ownership.ended` also reports.
     this.#leave(SUSPENDED).catch(nothing);
-    // The endpoint may finish closing only after the page has resumed. It must not speak as the owner then.
+    // The endpoint may not finish closing until the page has resumed, and by then this tab must no longer announce
+    // itself as the store owner.
     this.#election.lockReleased();
   }
 
-  /** Leaves the store and its owner. Resolves when this tab has released its locks. */
+  /** Leaves the store, closing the endpoint if this tab runs it. Resolves once this tab has released its locks. */
   async #leave(reason?: typeof SUSPENDED): Promise<void> {
     this.#presence.leave(reason);
     const { ownership } = this.#election;
@@ -313,7 +344,7 @@ export class TabClient implements EndpointClient {
     }
   }
 
-  /** Closes all sessions, and announces that the tabs must wait for the next owner. */
+  /** Closes the other tabs' sessions, and announces that they must wait for the next store owner. */
   #stopServing(): void {
     const { ownership } = this.#election;
     this.#election.stoppedServing();
@@ -339,7 +370,10 @@ export class TabClient implements EndpointClient {
 
 function nothing(): void {}
 
-/** A browser also closes a database when it clears the site's data. Opening then would put a new agent behind the old endpoint. */
+/**
+ * Throws if the store no longer exists. Browsers also close a database when they clear the site's data, and reopening
+ * it then would put a brand-new agent behind the existing endpoint.
+ */
 async function requireStore({ host, store }: TabOptions): Promise<void> {
   const database = await host.existing(store);
   if (database === undefined) throw storeDeleted();

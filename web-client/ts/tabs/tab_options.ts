@@ -1,6 +1,6 @@
 /**
- * Pages and workers both run the engine when they hold a store's lock, and must start it in the same way. This builds the options of their
- * `TabClient`, which itself knows nothing about opening an engine.
+ * Builds the `TabClient` options that pages and workers share. Both run the engine when they hold the store's lock and
+ * must start it the same way, and `TabClient` itself knows nothing about opening an engine.
  */
 import type { Host } from "../hosts/host.js";
 import type { OpeningListener } from "../owner/early_reads.js";
@@ -9,11 +9,14 @@ import { openLocalEndpoint } from "../owner/local_endpoint.js";
 import type { Connection } from "../backend/transport/connection.js";
 import type { TabOptions } from "./tab_client.js";
 
-/** Only the tab's first opening has a page that waits for early reads. */
+/**
+ * Returns the settings for opening the engine, with early reads disabled on a takeover. A page waits for early reads
+ * only when the tab first opens the store.
+ */
 export const settingsFor = (settings: EndpointSettings, isTakeover: boolean): EndpointSettings =>
   isTakeover ? { ...settings, readsEarly: false } : settings;
 
-/** The options of a tab that runs the endpoint itself, and not in a worker. */
+/** Returns the options for a tab that runs the endpoint in its own context instead of starting a worker. */
 export function tabOptions(
   host: Host,
   settings: EndpointSettings,

@@ -1,7 +1,7 @@
 /**
- * One of a store's tabs, the *owner*, runs the engine, and the others attach to it. A tab must not attach to an owner that runs another
- * agent, does not share its store, or serves too many tabs. The field `agent` of the owner's first message, `welcome`, tells it which is
- * the case. This module writes and checks that field.
+ * Encodes and checks the `agent` field of `welcome`, the first message that the store owner (the tab that runs the
+ * engine) sends to another tab. The field tells the tab whether it may attach: it must not if the owner runs a
+ * different agent, does not share its store, or already serves too many tabs.
  */
 import { ConclaveError } from "../rules/errors.js";
 import { locked } from "../hosts/locked.js";
@@ -10,7 +10,7 @@ import { TABS_MAX } from "../hosts/host.js";
 /** The settings that all tabs of a store must agree on. */
 interface AgentIdentity {
   readonly name: string;
-  /** The fingerprint of the Registry's key, where it was given. */
+  /** The fingerprint of the Registry's key, if one was configured. */
   readonly registryKey?: string | undefined;
 }
 
@@ -21,17 +21,20 @@ export interface Sharing {
   readonly isShared: boolean;
 }
 
-/** Sent instead of the agent when the owner already serves `TABS_MAX` tabs. */
+/** The value of a `welcome`'s `agent` field when the store owner already serves `TABS_MAX` tabs. */
 export const TOO_MANY_TABS = "too-many-tabs";
 
-/** Sent instead of the agent when the owner does not share. */
+/** The value of a `welcome`'s `agent` field when the store owner does not share its store. */
 const NOT_SHARED = "";
 
 export function agentField({ agent, isShared }: Sharing): string {
   return isShared ? JSON.stringify(agent) : NOT_SHARED;
 }
 
-/** Returns an error if a tab of the agent `own` may not attach to the owner that sent `field`. */
+/**
+ * Returns an error if a tab running the agent `own` may not attach to the store owner whose `welcome` contained
+ * `field`.
+ */
 export function refusalIn(field: string, own: AgentIdentity): ConclaveError | undefined {
   if (field === NOT_SHARED) return locked();
   if (field === TOO_MANY_TABS)

@@ -1,6 +1,6 @@
 /**
- * The engine's work would block a page, so it runs in a worker. This is the code in that worker: it runs an endpoint for each page that
- * posts to it. `tabs/worker_host.ts` is the page's side.
+ * The entry point of the web worker that runs the engine, whose work would otherwise block the page. It runs an
+ * endpoint for each page that sends it a start message. `tabs/worker_host.ts` is the page's side.
  */
 import { Log } from "../rules/log/log.js";
 import { remoteLogger } from "../rules/log/logger.js";
@@ -18,7 +18,7 @@ import { Connection } from "../backend/transport/connection.js";
 
 const isSharedWorker = "onconnect" in globalThis;
 
-/** Opens a `TabClient` for a page, until the page closes it or dies. */
+/** Runs a `TabClient` on behalf of a page, until the page closes it or dies. */
 async function serve(
   port: MessagePort,
   { settings, credential, http, logLevels, page, tab }: WorkerStart,
@@ -51,12 +51,13 @@ async function serve(
   // The page waits for this lock to detect that the worker is gone.
   await acquireLock(workerLockName(page), ending.signal).then(
     (release) => ending.signal.addEventListener("abort", release),
-    // Expected: `store-unavailable` without Web Locks, which the opening below reports.
+    // Expected: `store-unavailable` if Web Locks are missing, which opening the store reports below.
     () => undefined,
   );
   post({ kind: "started" });
   try {
-    // Find out now, and not only when this worker takes over from another tab.
+    // Check up front that this shared worker can store keys, instead of failing later when it takes over from another
+    // tab.
     if (isSharedWorker) await requireKeyStorage();
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http).withLog(log);
     if (settings.user !== undefined) connection.treatAsLogin();
@@ -75,7 +76,10 @@ async function serve(
   post({ kind: "closed" });
 }
 
-/** Serves this package's messages. Ignores others, which a page may send to its own worker. */
+/**
+ * Listens for this package's start messages on `target`. Other messages are ignored, because a page may also use its
+ * worker for its own purposes.
+ */
 function listen(target: EventTarget): void {
   target.addEventListener("message", (event) => {
     const { data, ports } = event as MessageEvent<{ conclave?: WorkerStart } | null>;
@@ -91,6 +95,6 @@ if (isSharedWorker) {
     port.start();
   });
 } else if (!("document" in globalThis) && typeof addEventListener === "function") {
-  // Only in a worker: a page would accept messages from any window, and Node has no sender.
+  // Listen only in a worker: a page would accept messages from any window, and in Node nothing would send any.
   listen(globalThis);
 }

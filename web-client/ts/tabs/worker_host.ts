@@ -1,6 +1,7 @@
 /**
- * The engine's work would block a page. So this starts a worker that queues for the store's lock on the page's behalf. Whoever gets that
- * lock runs the engine, and the page sends its calls there like any other tab. `../worker.ts` is the worker's side.
+ * Starts a worker that queues for the store's lock on the page's behalf, because the engine's work would otherwise
+ * block the page. Whichever context gets the lock runs the engine, and the page sends its calls there like any other
+ * tab. `tabs/worker.ts` is the worker's side.
  */
 import type { Log } from "../rules/log/log.js";
 import type { Level, LogRecord } from "../rules/log/logger.js";
@@ -20,29 +21,32 @@ import { onSuspend } from "../hosts/browser/page_lifecycle.js";
 import type { DirectMessage, PageEnd } from "./direct_port.js";
 import { askAt } from "./early_port.js";
 
-/** A worker that the app keeps, or a function that starts one for this endpoint. Only the second kind is ever terminated. */
+/**
+ * A worker that the app manages itself, or a function that starts one for this endpoint. Only a worker started through
+ * the function is ever terminated.
+ */
 export type WorkerChoice = Worker | SharedWorker | (() => Worker | SharedWorker);
 
 /**
- * How long a page waits for its worker's first message, including the time to load the script. This also ends the wait if a shared
- * worker's script is missing and Chromium fires no `error`, as it does a few times in a thousand.
+ * How long a page waits for its worker's first message, including the time to load the script. The timeout also covers
+ * a missing shared worker script, for which Chromium fails to fire `error` a few times in a thousand.
  */
 const WORKER_WAIT_MS = 30_000;
 
 /** How long a page waits for its worker to release the store before terminating it. */
 const CLOSE_WAIT_MS = 5_000;
 
-/** The message that a page sends to its worker, together with a port for the replies. */
+/** The start message that a page sends to its worker, along with a port for the replies. */
 export interface WorkerStart {
   readonly settings: EndpointSettings;
-  /** A bearer token, or `null` if the worker must ask the page for one. */
+  /** A bearer token, or `null` if the worker must request tokens from the page. */
   readonly credential: string | null | undefined;
   readonly http: HttpSettings;
-  /** The levels that the page's logger wants. */
+  /** The log levels that the page's logger has enabled. */
   readonly logLevels: readonly Level[];
-  /** The lock that the page holds while it lives. */
+  /** The name of the lock that the page holds for as long as it is alive. */
   readonly page: string;
-  /** The page's name among the tabs. */
+  /** The page's tab id. */
   readonly tab: string;
 }
 
@@ -56,18 +60,21 @@ export type WorkerMessage =
   | DirectMessage
   | LogRecord;
 
-/** The page's answer to a worker that asks for a token. */
+/** The page's response to its worker's request for a token. */
 export type TokenAnswer = { readonly token: string } | { readonly failure: string };
 
 /** A worker that runs the endpoint for this page. */
 export interface RunningWorker {
-  /** Resolves if the worker dies. Rejects if the endpoint in the worker fails. */
+  /** Resolves if the worker dies, and rejects if the endpoint in the worker fails. */
   readonly ended: Promise<void>;
   /** Asks the worker to release the store. */
   close(): Promise<void>;
 }
 
-/** What a page gives to the worker that it starts, for one visit to the store. */
+/**
+ * What a page supplies to the worker that it starts. Valid until the page leaves the store, at which point `signal`
+ * aborts.
+ */
 export interface PageVisit {
   readonly pageEnd: PageEnd;
   readonly log: Log;
@@ -76,20 +83,24 @@ export interface PageVisit {
 
 const failedEarly = new WeakSet<Worker | SharedWorker>();
 
-/** Notes an error of the caller's own worker, whose script may fail to load before {@link runInWorker} listens to it. */
+/**
+ * Starts watching a caller-supplied worker for load errors, because its script may fail to load before
+ * {@link runInWorker} adds its own listener.
+ */
 export function watchEarly(choice: WorkerChoice): void {
   if (typeof choice !== "function") choice.addEventListener("error", noteLoadFailure);
 }
 
 /**
- * Starts a worker now, so that its script loads while the page asks who is logged in. Returns a function like `start`, whose first call
- * takes that worker. It is terminated if nobody has taken it when `unneeded` aborts.
+ * Starts a worker in advance, so that its script loads while the page finds out who is logged in. Returns a replacement
+ * for `start` whose first call returns that worker. The worker is terminated if it is still unused when `unneeded`
+ * aborts.
  */
 export function preload(start: () => Worker, unneeded: AbortSignal): () => Worker {
   let spare: Worker | undefined;
   try {
     const worker = (spare = start());
-    // Unlike the caller's own worker, this one runs nothing yet, so every error is a failure to load.
+    // Unlike a caller-supplied worker, this one is not running anything yet, so any error is a load failure.
     worker.addEventListener("error", () => failedEarly.add(worker));
   } catch {
     // Expected: a SecurityError, which the next call of `start` reports.
@@ -104,18 +115,17 @@ export function preload(start: () => Worker, unneeded: AbortSignal): () => Worke
 }
 
 function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
-  // An `ErrorEvent` comes from a script that is running.
+  // A load failure is a plain `Event`. An `ErrorEvent`, which has a message, comes from a script that is already
+  // running.
   if (!("message" in event)) failedEarly.add(this);
 }
 
 /**
- * Starts the endpoint in a worker. Resolves when the worker has opened its `TabClient`.
- * The worker loads its script while `getSettings` runs, which may wait for the wasm module.
- * If `signal` aborts, waits a limited time for the worker to release the store, then rejects with the
- * signal's reason.
+ * Starts the endpoint in a worker, and resolves once the worker has opened its `TabClient`. The worker loads its script
+ * concurrently with `getSettings`, which may be waiting for the wasm module. If `signal` aborts, waits a limited time
+ * for the worker to release the store, then rejects with the signal's reason.
  *
- * @throws {@link ConclaveError}; `module-unavailable` if the worker cannot start, does not respond or
- * dies.
+ * @throws {@link ConclaveError}; `module-unavailable` if the worker cannot start, does not respond or dies.
  */
 export async function runInWorker(
   choice: WorkerChoice,
@@ -133,7 +143,7 @@ export async function runInWorker(
     worker = typeof choice === "function" ? choice() : choice;
     script = "port" in worker ? worker.port : worker;
   } catch (cause) {
-    // The script is of another origin, or the page's policy forbids it.
+    // The script is cross-origin, or the page's security policy forbids it.
     release();
     throw workerUnavailable("can not be started", cause);
   }
@@ -173,7 +183,7 @@ export async function runInWorker(
   };
   if (failedEarly.has(worker)) fail(workerUnavailable("can not be loaded"));
   worker.addEventListener("error", () => {
-    // Errors after the start are not load failures, so ignore them.
+    // Errors after the worker has started are not load failures, so ignore them.
     if (!hasStarted) fail(workerUnavailable("can not be loaded"));
   });
   const discard = (): void => {
@@ -183,7 +193,8 @@ export async function runInWorker(
     if (typeof choice === "function" && "terminate" in worker) worker.terminate();
     release();
   };
-  // A dedicated worker is suspended with its page, and would keep the store. Any other worker sees that the page's lock is free.
+  // A dedicated worker is suspended along with its page, and would keep holding the store, so discard it. Any other
+  // worker notices that the page's lock has been released.
   const stopWatchingPage = onSuspend(discard);
   const close = async (): Promise<void> => {
     port.postMessage("close");
@@ -202,7 +213,7 @@ export async function runInWorker(
       page,
       tab: pageEnd.tab,
     };
-    // Not earlier: a slow download of the module is not the worker's fault.
+    // Start the timeout only now, so that a slow download of the wasm module does not count against the worker.
     startTimer = setTimeout(
       () => fail(workerUnavailable(`said nothing for ${WORKER_WAIT_MS / 1000} s`)),
       WORKER_WAIT_MS,
@@ -211,7 +222,7 @@ export async function runInWorker(
     script.postMessage({ conclave: start }, [theirs]);
     await abortable(Promise.race([ready.promise, failed]), signal);
   } catch (thrown) {
-    // Wait only for an aborted worker that has started, because it may hold the store's lock.
+    // Wait for the worker to close only if it had started and was then aborted, because it may hold the store's lock.
     if (!signal.aborted || !hasStarted) closed.resolve();
     await close();
     throw isError(thrown) && thrown.name === "DataCloneError"

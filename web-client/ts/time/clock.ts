@@ -1,22 +1,22 @@
 /**
- * A simulation must run a year in seconds. So the features take the local time and their timers from a `Clock`, whose source the simulation
- * replaces (decision 0005).
+ * An injectable clock. Features get the local time and their timers from a `Clock`, so that a simulation can replace
+ * its time source and run a year in seconds (decision 0005).
  */
 import { sleepOrThrow, startTimer, type TimeLimit, withDeadline } from "./timer.js";
 
-/** Where a {@link Clock} gets its time. */
+/** The source of time and timers behind a {@link Clock}. */
 export interface TimeSource {
-  /** Milliseconds since the epoch, on the local clock. `Endpoint.now` has the deployment's time. */
+  /** Returns the local time in milliseconds since the epoch. For the deployment's time, use `Endpoint.now`. */
   readonly now: () => number;
-  /** Milliseconds on a clock that is never set. */
+  /** Returns the time in milliseconds on a monotonic clock, which is unaffected by changes to the system time. */
   readonly monotonic: () => number;
-  /** Like the function `startTimer`. */
+  /** Calls a callback after a delay, and returns a function that cancels the timer. */
   readonly startTimer: typeof startTimer;
 }
 
 const RUNTIME: TimeSource = { now: () => Date.now(), monotonic: () => performance.now(), startTimer };
 
-/** The local time and timers. Without a `source`, they are the runtime's. */
+/** Provides the local time and timers. Uses the runtime's own unless a `source` is given. */
 export class Clock implements TimeSource {
   readonly now: TimeSource["now"];
   readonly monotonic: TimeSource["monotonic"];
@@ -28,12 +28,15 @@ export class Clock implements TimeSource {
     this.startTimer = source.startTimer;
   }
 
-  /** Waits for `delayMs`, or throws the signal's reason. */
+  /** Resolves after `delayMs` on this clock, or rejects with the signal's reason if it aborts first. */
   sleepOrThrow(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
     return sleepOrThrow(delayMs, signal, this.startTimer);
   }
 
-  /** Like the function `withDeadline`, on this clock. */
+  /**
+   * Runs `work` with a signal that aborts when `limit` expires on this clock, when `outer` aborts, or when the work
+   * finishes.
+   */
   withDeadline<T>(
     limit: TimeLimit,
     outer: AbortSignal | undefined,

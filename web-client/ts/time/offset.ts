@@ -1,32 +1,46 @@
 /**
- * A device's clock can be wrong, so the client measures how far the deployment's clock is from it. That offset holds only until somebody
- * sets the local clock. This keeps the offset, and notices such a jump by comparing the local clock with the monotonic one.
+ * Tracks the offset between the deployment's clock and the device's, which may be wrong. A measured offset is valid
+ * only until the local clock is changed, so this detects such jumps by comparing the local clock with the monotonic
+ * one.
  */
 
-/** The deployment reports whole seconds, and late. So a smaller difference does not show that a clock is wrong, or has jumped. */
+/**
+ * The smallest time difference that indicates a wrong clock or a clock jump. Anything less is noise, because the
+ * deployment reports its time in whole seconds and with some latency.
+ */
 export const TOLERANCE_MS = 5_000;
 
-/** The local time at which the monotonic clock began. It changes when the clock is set, and on most systems when they sleep. */
+/**
+ * Returns the local time at which the monotonic clock started. It shifts when the system clock is changed and, on most
+ * systems, after sleep.
+ */
 const originMs = (): number => Date.now() - performance.now();
 
-/** The deployment's time minus the local time. */
+/** Tracks the deployment's time minus the local time. */
 export class ClockOffset {
   #ms: number | undefined;
   #originMs = originMs();
   #hasJumped = false;
   readonly #onJump: (() => void) | undefined;
 
-  /** `onJump` is called once for each jump, by the call that notices it. It should measure again. */
+  /**
+   * Creates an offset that has not been measured yet. `onJump` is called once per jump of the local clock, by whichever
+   * call detects it, and should start a new measurement.
+   */
   constructor(onJump?: () => void) {
     this.#onJump = onJump;
   }
 
-  /** Returns the offset in milliseconds, or `undefined` before the first measurement. After a jump it is an estimate. */
+  /**
+   * Returns the offset in milliseconds, or `undefined` before the first measurement. After a jump of the local clock,
+   * it is only an estimate until it is measured again.
+   */
   get(): number | undefined {
     const jumpMs = Math.round(originMs() - this.#originMs);
     if (Math.abs(jumpMs) >= TOLERANCE_MS) {
       this.#originMs += jumpMs;
-      // A jump forward looks like a sleep, which changes no offset. It counts as a setting only if it makes the clock right.
+      // A forward jump is indistinguishable from sleep, which does not affect the offset, so treat it as a clock change
+      // only if it makes the local clock correct.
       if (this.#ms !== undefined && (jumpMs < 0 || Math.abs(this.#ms - jumpMs) < TOLERANCE_MS)) this.#ms -= jumpMs;
       this.#hasJumped = true;
       this.#onJump?.();
@@ -34,13 +48,16 @@ export class ClockOffset {
     return this.#ms;
   }
 
-  /** Whether the clock has jumped since the last measurement. */
+  /** Returns whether the offset is only an estimate, because the local clock has jumped since the last measurement. */
   isEstimate(): boolean {
     this.get();
     return this.#hasJumped;
   }
 
-  /** Begins a measurement. The returned function takes its result, unless the clock has jumped or the device has slept in between. */
+  /**
+   * Starts a measurement, and returns a function that records its result. The result is discarded if the clock jumped
+   * or the device slept in the meantime.
+   */
   measure(): (ms: number | undefined) => void {
     this.get();
     const before = this.#originMs;

@@ -1,15 +1,19 @@
 /**
- * Timers, sleeps and deadlines. Each clears its timer when it is aborted, because a timer keeps a process or a Durable Object awake.
+ * Timers, sleeps and deadlines. Each clears its timer when aborted, because a pending timer keeps a process or Durable
+ * Object awake.
  *
- * Use these for every delay that is computed. Only a constant may go to `setTimeout` itself; a test checks that.
- * `start` replaces the runtime's timers, for a `Clock`.
+ * Use these for every computed delay. Only constants may be passed directly to `setTimeout`, which a test enforces. The
+ * `start` parameters let a `Clock` substitute its own timers for the runtime's.
  */
 import { linkedController } from "../rules/util/abort.js";
 
-/** A longer timer of the runtime overflows, and fires at once. This is almost 25 days. */
+/** The longest delay that `setTimeout` supports, almost 25 days. A longer one overflows and fires immediately. */
 const STEP_MS_MAX = 2 ** 31 - 1;
 
-/** Calls `callback` after `delayMs`, however long that is. Returns the function that cancels the timer. */
+/**
+ * Calls `callback` after `delayMs`, which may exceed the limit of `setTimeout`. Returns a function that cancels the
+ * timer.
+ */
 export function startTimer(callback: () => void, delayMs: number): () => void {
   let timer: ReturnType<typeof setTimeout>;
   const wait = (restMs: number): void => {
@@ -43,31 +47,34 @@ export async function sleepOrThrow(
   signal?.throwIfAborted();
 }
 
-/** Lets a loop sleep until its next task is due, and lets others wake it when that time changes. */
+/** Lets a loop sleep until its next task is due, and lets other code wake it early when the due time changes. */
 export class InterruptibleSleep {
   #current: AbortController | undefined;
 
-  /** Like the function `sleep`, but also ends at `interrupt`. Make one call at a time. */
+  /** Resolves after `delayMs`, or earlier if `signal` aborts or `interrupt` is called. Calls must not overlap. */
   async sleep(delayMs: number, signal: AbortSignal): Promise<void> {
     this.#current = linkedController(signal);
     await sleep(delayMs, this.#current.signal);
     this.#current.abort();
   }
 
-  /** Ends the current sleep. It has no effect on a later one. */
+  /** Ends the current sleep early. Has no effect on later sleeps. */
   interrupt(): void {
     this.#current?.abort();
   }
 }
 
-/** How long the work may take, and the reason with which its signal aborts after that. */
+/** A timeout for a piece of work, and the reason with which to abort the work when it expires. */
 export interface TimeLimit {
   readonly ms: number;
-  /** Makes the reason with which the signal aborts when the time is over. */
+  /** Creates the abort reason for when the time limit expires. */
   late?(): Error;
 }
 
-/** Runs `work` with a signal that aborts when it is over, has taken too long, or `outer` aborts. The work must heed the signal. */
+/**
+ * Runs `work` with a signal that aborts when the time limit expires, when `outer` aborts, or when the work finishes.
+ * Cancellation is cooperative, so `work` must observe the signal.
+ */
 export async function withDeadline<T>(
   { ms, late }: TimeLimit,
   outer: AbortSignal | undefined,

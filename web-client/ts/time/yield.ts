@@ -1,4 +1,7 @@
-/** A long computation would freeze the page, and hold up network and storage events. These functions let it yield to the event loop. */
+/**
+ * Lets a long computation yield to the event loop, so that it does not freeze the page or delay network and storage
+ * events.
+ */
 
 /** Yields so that the page can paint and handle input. Avoids timers, which hidden pages throttle. */
 export function yieldToPage(): Promise<void> {
@@ -6,10 +9,13 @@ export function yieldToPage(): Promise<void> {
   return scheduler?.yield?.() ?? nextTask();
 }
 
-/** After this much work, the page gets a turn. */
+/** How long to work before yielding to the page. */
 const SLICE_MS = 10;
 
-/** Calls `take` with each item, and yields to the page whenever a time slice is used up. `monotonic` is the clock. */
+/**
+ * Calls `take` for each item, yielding to the page whenever a time slice is used up. `monotonic` returns the current
+ * time in milliseconds.
+ */
 export async function inSlices<T>(items: Iterable<T>, monotonic: () => number, take: (item: T) => void): Promise<void> {
   let since = monotonic();
   for (const item of items) {
@@ -20,10 +26,14 @@ export async function inSlices<T>(items: Iterable<T>, monotonic: () => number, t
   }
 }
 
-/** Like {@link yieldToPage}, but also lets waiting network and storage events run. `scheduler.yield` resumes ahead of them. */
+/**
+ * Like {@link yieldToPage}, but also lets pending network and storage events run, whereas `scheduler.yield` resumes
+ * ahead of them.
+ */
 export function nextTask(): Promise<void> {
-  // jsdom has no channels. The wasm module calls this function, and would end if it threw.
-  // Workerd delivers a channel's message in a microtask, so a loop that yields with one would freeze the whole Worker.
+  // Fall back to a timer in two cases. jsdom has no `MessageChannel`, and throwing here would crash the wasm module,
+  // which calls this function. workerd delivers channel messages in a microtask, so a loop that yielded that way would
+  // freeze the whole Worker.
   if (typeof MessageChannel !== "function" || "WebSocketPair" in globalThis)
     return new Promise((resolve) => setTimeout(resolve));
   return new Promise((resolve) => {

@@ -1,10 +1,11 @@
 /**
- * A post's author can be a user's device, and each reader must know whose it is and whether it is retired. The Registry cannot be asked
- * each time. So this is a persistent read-through cache of its device lists, and of each device's user. Start at `Directory.devices`.
+ * A persistent read-through cache of the Registry's device lists, and of the user that each device belongs to. Every
+ * reader of a post needs to know whose device wrote it and whether that device is retired, and querying the Registry
+ * each time is not feasible. Start at `Directory.devices`.
  *
- * The caller chooses the maximum age. Concurrent lookups share one request, and a stale list is served if the Registry fails. A device's
- * user is checked against its *card*, the Registry's signed record of that device, before it is cached. The cache is in `Endpoint.values`,
- * the agent's key-value store, whose entries are called *values*.
+ * The caller chooses the maximum age. Concurrent lookups share one request, and a stale list is served if the Registry
+ * fails. Before a device's user is cached, it is checked against the device's *agent card*, the Registry's signed
+ * record of it. The cache lives in `Endpoint.values`, the agent's key-value store, whose entries are called *values*.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { UserAnswer } from "../endpoint/user_registry.js";
@@ -28,39 +29,50 @@ import {
 } from "../rules/users/device_list.js";
 import type { ValueCache } from "./value_cache.js";
 
-/** The longest wait for an answer, including the waits at a rate limit. */
+/** The timeout for a Registry lookup, including any time spent waiting out a rate limit. */
 const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
-/** For this long after a failed lookup, stored answers are used without a new attempt. A view checks many posts at once. */
+/**
+ * How long after a failed lookup stored lists are served without retrying. This matters because a view checks many
+ * posts in quick succession.
+ */
 const COOLDOWN_MS = 10_000;
 
-/** An index of the lists: the user of each retired device. */
+/** The key prefix of an index over the stored device lists, which maps each retired device to its user. */
 const RETIRED = "users/retired/";
 
 const LIST = "users/list/";
-/** A user id may contain any character, and a value's key may not. */
+/**
+ * Returns the key of a user's stored device list. The id is escaped because it may contain characters that a key may
+ * not.
+ */
 const listKey = (user: UserAddress): string => LIST + encodeURIComponent(idOf(user));
 
-/** The user whose list a value is, or `undefined` for any other value. */
+/** Returns the user whose device list is stored under `key`, or `undefined` for any other key. */
 export const userOfKey = (key: string): UserAddress | undefined =>
   key.startsWith(LIST) ? `user:${decodeURIComponent(key.slice(LIST.length))}` : undefined;
 
 const retiredEntriesOf = (user: UserAddress, { devices }: DeviceList) =>
   new Map(devices.flatMap(({ agent, state }) => (state === "retired" ? [[RETIRED + agent, user]] : [])));
 
-/** Some devices, and whether the answer was as fresh as the caller wanted. */
+/** A user's devices, and whether the list is as fresh as the caller requested. */
 export interface FoundDevices {
   readonly devices: readonly Device[];
   readonly isFresh: boolean;
 }
 
-/** A device is retired, and the Registry no longer says whose it was. */
+/**
+ * The error for a retired device whose user has been erased, so that the Registry no longer reports who it belonged to.
+ */
 export class ErasedUser extends ConclaveError {
   constructor(device: AgentAddress) {
     super("unknown-agent", `the user of ${device} was erased`);
   }
 }
 
-/** Knows each user's devices. It stores the Registry's answers, and checks them against the devices' signed cards. */
+/**
+ * Looks up and caches each user's devices. Stores the Registry's responses, and checks them against the devices' signed
+ * agent cards.
+ */
 export class Directory {
   readonly #endpoint: Endpoint;
   readonly #values: Values;
@@ -69,19 +81,19 @@ export class Directory {
   readonly #clock: Clock;
   readonly #registry: Endpoint["userRegistry"];
   readonly #closed: AbortSignal;
-  /** The lookups in flight, by the user or device that they ask for. */
+  /** The lookups in flight, keyed by the user or device being looked up. */
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
-  /** The users who were erased since the endpoint opened, with their devices. */
+  /** The users that have been erased since the endpoint opened, with their devices. */
   readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
-  /** When a lookup last failed. The cooldown begins there. */
+  /** When a lookup last failed, which starts the cooldown. */
   #failedAt = -Infinity;
-  /** See `noteLookedUp`. */
+  /** The address whose users `addressWith` looked up most recently; see `noteLookedUp`. */
   #lookedUp: Address | undefined;
 
-  /** `closed` ends the lookups. */
+  /** Creates a directory whose lookups are cancelled when `closed` aborts. */
   constructor(endpoint: Endpoint, cache: ValueCache, closed: AbortSignal) {
     this.#endpoint = endpoint;
-    // The store's quota never refuses these writes, because work that has begun may need a lookup to end.
+    // Exempt these writes from the store's quota, because work in progress may need a lookup in order to finish.
     this.#values = endpoint.exemptValues;
     this.#cache = cache;
     this.#log = endpoint.log;
@@ -90,21 +102,21 @@ export class Directory {
     this.#closed = closed;
   }
 
-  /** Whether new devices wait for the app. */
+  /** Whether a user's new devices must be accepted by the app (`newDevices: "ask"`). */
   get asks(): boolean {
     return this.#registry.asksAboutNewDevices;
   }
 
   /**
-   * Returns a user's devices, from the values if they are younger than `maxAgeMs` and include `wanted`. After a failed lookup an
-   * older answer will do, unless `maxAgeMs` is 0.
+   * Returns a user's devices. Uses the stored list if it is younger than `maxAgeMs` and includes `wanted`, and queries
+   * the Registry otherwise. If the lookup fails, falls back to a stale list unless `maxAgeMs` is 0.
    */
   async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<FoundDevices> {
     const stored = await this.#cache.get<DeviceList>(listKey(user));
     const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
-    // Retiring is final, so no answer can change it.
+    // Retirement is final, so a new lookup could not change the result.
     if (stored?.devices.some(({ agent, state }) => agent === wanted && state === "retired")) return found(stored, true);
-    // A fresh answer must not be older than this call, so it cannot be shared.
+    // The caller needs a response that is no older than this call, so it cannot share a lookup already in flight.
     if (maxAgeMs === 0) return found(await this.#refresh(user, wanted), true);
     const isComplete = stored !== undefined && (!wanted || stored.devices.some(({ agent }) => agent === wanted));
     if (isComplete && Math.abs(this.#clock.now() - stored.askedAt) < maxAgeMs) return found(stored, true);
@@ -112,7 +124,8 @@ export class Directory {
     try {
       const by = isComplete || wanted === undefined ? user : wanted;
       const list = await this.#singleFlight(by, () => this.#refresh(user, wanted));
-      // The shared lookup may have been about another device, of more than the Registry lists at once.
+      // The shared lookup may have been for another device, and can omit `wanted` if the user has more devices than the
+      // Registry lists in one response.
       const lacks = wanted !== undefined && !list.devices.some(({ agent }) => agent === wanted);
       return found(lacks ? await this.#refresh(user, wanted) : list, true);
     } catch (thrown) {
@@ -121,7 +134,7 @@ export class Directory {
     }
   }
 
-  /** Asks the Registry now, and returns a user's devices in its order: the one that was used last comes first. */
+  /** Queries the Registry, bypassing the cache, and returns a user's devices with the most recently used first. */
   async byLastUse(user: UserAddress): Promise<Device[]> {
     const askedAt = this.#clock.now();
     const answer = await this.#ask(user);
@@ -129,19 +142,25 @@ export class Directory {
     return answer.devices.flatMap(({ agent }) => devices.find((device) => device.agent === agent) ?? []);
   }
 
-  /** `addressWith` has just looked up the users of this address, so its view need not begin with the same lookup. Only the last is kept. */
+  /**
+   * Records that `addressWith` has just looked up the users of this address, so that the conversation's view can skip
+   * its own initial lookup. Only the latest address is remembered.
+   */
   noteLookedUp(address: Address): void {
     this.#lookedUp = address;
   }
 
-  /** Whether `noteLookedUp` has named this address. It says so only once. */
+  /** Returns whether `address` is the one last passed to `noteLookedUp`, and if so clears it. */
   takeLookedUp(address: Address): boolean {
     if (this.#lookedUp !== address) return false;
     this.#lookedUp = undefined;
     return true;
   }
 
-  /** Returns the user whose id matches an agent's signed card, or `undefined` if the agent is no device. */
+  /**
+   * Returns the user that a device belongs to, verified against its signed agent card, or `undefined` if the agent is
+   * not a device.
+   */
   async userOf(agent: AgentAddress): Promise<UserAddress | undefined> {
     return (await this.#knownUserOf(agent)) ?? this.#askForUserOf(agent);
   }
@@ -151,12 +170,12 @@ export class Directory {
     return looksLikeDevice(agent) ? this.storedUserOf(agent) : undefined;
   }
 
-  /** Asks for a device's card and for its user's list in one trip, and stores the list. */
+  /** Fetches a device's agent card and its user's device list concurrently, stores the list, and returns the user. */
   async #askForUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
     if (agent === this.#endpoint.address || !looksLikeDevice(agent)) return undefined;
     const askedAt = this.#clock.now();
     const answer = this.#ask(agent);
-    // The card decides first, so the answer may never be read.
+    // The agent card is checked first, so `answer` may never be awaited.
     void settlementOf(answer);
     const principal = await this.#registry.principalOf(agent);
     if (principal === "") return undefined;
@@ -168,22 +187,25 @@ export class Directory {
     return this.#isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(userKey(agent), user);
   }
 
-  /** Describes one device, by a list that is younger than `maxAgeMs`. Returns `undefined` for any other agent. */
+  /** Returns a device's details from a list younger than `maxAgeMs`, or `undefined` if the agent is not a device. */
   async deviceOf(agent: AgentAddress, maxAgeMs: number): Promise<Device | undefined> {
     const known = await this.#knownUserOf(agent);
     const user = known ?? (await this.#askForUserOf(agent));
     if (user === undefined) return undefined;
-    // A list that came with the user is younger than this call.
+    // If the user had to be looked up, the list was fetched along with it and is already fresh.
     const { devices } = await this.devices(user, known === undefined ? Infinity : maxAgeMs, agent);
     return devices.find((device) => device.agent === agent);
   }
 
-  /** Whether an agent's signed card names this user. */
+  /** Returns whether an agent's signed card identifies it as a device of `user`. */
   async isDeviceOf(user: UserAddress, agent: AgentAddress): Promise<boolean> {
     return (await this.#registry.principalOf(agent)) === (await principalOf(idOf(user)));
   }
 
-  /** Throws unless a listed agent's signed card names this user. */
+  /**
+   * Throws `registry-untrusted` unless the signed card of an agent from the Registry's list identifies it as a device
+   * of `user`. Caches a successful check.
+   */
   async requireDeviceOf(user: UserAddress, agent: AgentAddress): Promise<void> {
     if ((await this.#values.get(userKey(agent))) === user) return;
     if (!(await this.isDeviceOf(user, agent))) throw untrusted(agent);
@@ -197,37 +219,43 @@ export class Directory {
     if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
     await this.devices(user, Infinity, agent);
     await this.#values.update<DeviceList>(listKey(user), (list) => list && withAccepted(list, agent));
-    // An object has the device's held messages only while their conversation is loaded.
+    // In a Durable Object, the messages held back from this device are available only while their conversation is
+    // loaded.
     this.#endpoint.conversationCache
       ?.load(agent)
       .catch(this.#log.onFailure("loading a conversation", { conversation: agent }));
   }
 
-  /** Ends a device of this endpoint's user at the Registry. */
+  /** Retires one of the local user's devices at the Registry, then refreshes the stored list. */
   async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
     await this.#registry.retire(agent, signal);
-    // The device is retired even if this fails. The next lookup then brings the list up to date.
+    // The device is retired even if this refresh fails, in which case the next lookup updates the list.
     await abortable(this.#refresh(user, agent).catch(this.#log.onFailure("looking up devices", { user })), signal);
   }
 
-  /** A user's stored devices, without a lookup. */
+  /** Returns a user's stored devices without querying the Registry. */
   async stored(user: UserAddress): Promise<readonly Device[] | undefined> {
     const list = await this.#cache.get<DeviceList>(listKey(user));
     return list && devicesOf(list, user, this.asks);
   }
 
-  /** Returns the agent if a stored list has it as a retired device. It makes no lookup. */
+  /** Returns the device if a stored list shows it as retired. Does not query the Registry. */
   async findRetired(agent: AgentAddress): Promise<Device | undefined> {
     const user = await this.#values.get<UserAddress>(RETIRED + agent);
     return user && (await this.stored(user))?.find((device) => device.agent === agent);
   }
 
-  /** A device's user, if its card has been checked. It makes no lookup. */
+  /**
+   * Returns the user that a device belongs to, if its agent card has already been checked. Does not query the Registry.
+   */
   storedUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
     return this.#cache.get<UserAddress>(userKey(agent));
   }
 
-  /** Every device whose card was found to name a user, also one that her list has lost. It reads the entries of all users. */
+  /**
+   * Returns every device whose agent card has been verified as belonging to `user`, including those no longer on the
+   * user's list. Scans the entries of all users.
+   */
   async storedDevicesOf(user: UserAddress): Promise<AgentAddress[]> {
     const prefix = userKey("");
     const devices = [] as AgentAddress[];
@@ -236,28 +264,34 @@ export class Directory {
     return devices;
   }
 
-  /** Call it before a user's values are deleted. A lookup that is in flight would store them again. */
+  /**
+   * Marks a user and their devices as erased. Call it before deleting the user's stored values, or a lookup in flight
+   * would store them again.
+   */
   stopStoring(user: UserAddress, devices: readonly AgentAddress[]): void {
     this.#erased.set(user, [...new Set([...(this.#erased.get(user) ?? []), ...devices])]);
   }
 
-  /** Whether she was erased since the endpoint opened. With another device, she has returned. */
+  /**
+   * Returns whether `user` has been erased since the endpoint opened. A user who has registered a new device since then
+   * no longer counts as erased.
+   */
   #isErased(user: UserAddress, devices: readonly { readonly agent: AgentAddress }[]): boolean {
     const erased = this.#erased.get(user);
     return erased !== undefined && devices.every(({ agent }) => erased.includes(agent));
   }
 
-  /** Whether an agent's user was erased during this opening. */
+  /** Returns whether `agent` is a device of a user who has been erased since the endpoint opened. */
   isOfErased(agent: string): boolean {
     return [...this.#erased.values()].some((devices) => devices.includes(agent as AgentAddress));
   }
 
-  /** Deletes which user a device has. */
+  /** Deletes the stored mapping from a device to its user. */
   async forgetDevice(agent: AgentAddress): Promise<void> {
     await this.#values.delete(userKey(agent));
   }
 
-  /** Deletes a user's list. */
+  /** Deletes a user's stored device list, along with its index entries. */
   async forgetUser(user: UserAddress): Promise<void> {
     await this.#values.updateIndexed<DeviceList>(
       listKey(user),
@@ -266,21 +300,25 @@ export class Directory {
     );
   }
 
-  /** The users that have a stored list. */
+  /** Returns the users that have a stored device list. */
   async users(): Promise<UserAddress[]> {
     return (await this.#values.list(LIST)).flatMap(([key]) => userOfKey(key) ?? []);
   }
 
-  /** Asks the Registry. A lookup by agent is answered with that device, however many its user has. */
+  /**
+   * Fetches and stores a user's device list. If `wanted` is given, looks up by that device, which guarantees that the
+   * response includes it however many devices the user has.
+   */
   async #refresh(user: UserAddress, wanted: AgentAddress | undefined): Promise<DeviceList> {
     const askedAt = this.#clock.now();
     return this.#take(user, wanted, await this.#ask(wanted ?? user), askedAt);
   }
 
-  /** Checks an answer, and stores it. */
+  /** Validates a response from the Registry, stores it, and returns the updated list. */
   async #take(user: UserAddress, wanted: AgentAddress | undefined, answer: UserAnswer, askedAt: number) {
     const { userId, devices } = answer;
-    // Stored like an outdated answer, of which only retirements count. The same id may have new devices by now.
+    // Store it as an outdated response, from which only retirements are applied, because the same user id may have new
+    // devices by now.
     if (isOfErasedUser(wanted, { userId, devices })) return this.#store(user, devices, 0);
     if (devices.length > 0 && `user:${userId}` !== user) throw untrusted(wanted ?? "a device");
     if (wanted !== undefined && !devices.some(({ agent }) => agent === wanted)) throw untrusted(wanted);
@@ -306,7 +344,7 @@ export class Directory {
     }
   }
 
-  /** A new connection ends the cooldown. */
+  /** Returns whether a lookup failed too recently to retry. Reconnecting ends the cooldown early. */
   #isCoolingDown(): boolean {
     const { state, since } = this.#endpoint.state.connection;
     return (
@@ -314,7 +352,7 @@ export class Directory {
     );
   }
 
-  /** Runs `ask`, unless the same lookup is in flight. */
+  /** Runs `ask`, or shares the result of an identical lookup that is already in flight. */
   #singleFlight(by: UserAddress | AgentAddress, ask: () => Promise<DeviceList>): Promise<DeviceList> {
     const asking = this.#inFlight.get(by) ?? ask().finally(() => this.#inFlight.delete(by));
     this.#inFlight.set(by, asking);
@@ -322,7 +360,10 @@ export class Directory {
   }
 }
 
-/** Whether the Registry gave no usable answer. A failure of the store, or a closed endpoint, is something else. */
+/**
+ * Returns whether an error means that the Registry gave no usable response, as opposed to a store failure or a closed
+ * endpoint.
+ */
 export function isLookupFailure(thrown: unknown): boolean {
   return hasCode(
     thrown,

@@ -1,8 +1,10 @@
 /**
- * A retired device can still sign posts, so every reader must check who speaks. The `Judge` finds a post's user, and whether its device is
- * retired, suspended or not accepted yet. Otherwise the post *counts*. The pure function `judge` decides from these facts.
+ * Checks who is behind each post, which every reader must do because a retired device can still sign posts. The `Judge`
+ * finds a post's user, and whether its device is retired, suspended or not yet accepted. If it is none of these, the
+ * post *counts*. The pure function `judge` makes the decision from these facts.
  *
- * A stored high-water mark for each author and conversation keeps posts valid that were checked before their device was retired.
+ * A stored high-water mark per author and conversation keeps posts valid if they were checked before their device was
+ * retired.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { addressHash } from "../rules/address_hash.js";
@@ -32,18 +34,24 @@ export class Judge {
     this.#cache = cache;
   }
 
-  /** See `judgePost`. */
+  /** Returns who a post is from, and whether its device is retired, suspended or not yet accepted. See `judgePost`. */
   async check(conversation: Address, post: JudgedPost, maxAgeMs = LIST_AGE_MS_MAX): Promise<Judgement> {
     return judge(post, await this.#authorOf(conversation, post, maxAgeMs));
   }
 
-  /** Like `check`, for a caller that caches the result and so must know whether it is provisional. */
+  /**
+   * Like `check`, but also reports whether the result is provisional because the Registry did not respond. For callers
+   * that cache the result.
+   */
   async checkDevice(conversation: Address, post: JudgedPost): Promise<{ device: DeviceCheck; isProvisional: boolean }> {
     const author = await this.#authorOf(conversation, post, LIST_AGE_MS_MAX);
     return { device: checkOf(author), isProvisional: isProvisional(author) };
   }
 
-  /** Looks the author up. The high-water mark is a position in the history, because a thief could backdate a post's time. */
+  /**
+   * Gathers what is known about a post's author, and raises the high-water mark of that author's valid posts if this
+   * one passes. The mark is a position in the history rather than a time, because a thief could backdate a post.
+   */
   async #authorOf(conversation: Address, { author: agent, position }: JudgedPost, maxAgeMs: number): Promise<Author> {
     const endpoint = this.#endpoint;
     if (agent === endpoint.address) return { kind: "cleared", user: endpoint.user };
@@ -61,7 +69,7 @@ export class Judge {
       return author;
     } catch (thrown) {
       if (!isLookupFailure(thrown)) throw thrown;
-      // After a restore, the Registry may no longer know a device that it has listed as retired.
+      // After a restore, the Registry may no longer know a device that it previously listed as retired.
       const device = await directory.findRetired(agent);
       if (device !== undefined) return { kind: "device", user: device.user, device };
       if (thrown instanceof ErasedUser) return { kind: "erased" };
@@ -73,12 +81,15 @@ export class Judge {
 
 const countedPrefix = (author: AgentAddress): string => `users/counted/${author}/`;
 
-/** Deletes which of an author's posts have counted. */
+/** Deletes the high-water marks that record which of an author's posts have passed the device check. */
 export async function forgetCounted({ values }: Endpoint, author: AgentAddress): Promise<void> {
   for (const [key] of await values.list(countedPrefix(author))) await values.delete(key);
 }
 
-/** The key in `Endpoint.values` of the high-water mark: the position of an author's last post that was seen to count. */
+/**
+ * Returns the `Endpoint.values` key of an author's high-water mark in a conversation: the position of their last post
+ * that passed the device check.
+ */
 async function countedKey(conversation: Address, author: AgentAddress): Promise<string> {
   return countedPrefix(author) + (await addressHash(conversation));
 }

@@ -1,4 +1,4 @@
-// What the cache of stored values returns after a write.
+// Tests what the cache of stored values returns after a write.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,12 +1,14 @@
 /**
- * Judging a post needs three stored values, and each read is a call to another thread and a transaction there. So this cache keeps a value
- * until an event says that a tab has written it. That event comes before the write resolves. Index entries have no events: do not read them here.
+ * A read cache over `Endpoint.values`. Checking a post's device needs three stored values, and each read costs a call
+ * to another thread and a transaction there. A value stays cached until an event reports that some tab has written it,
+ * and that event arrives before the write resolves. Index entries produce no events, so do not read them through this
+ * cache.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { Values } from "../endpoint/values.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 
-/** Three values for each member of the largest group. */
+/** The cache's capacity: three values for each member of the largest possible group. */
 const VALUES_MAX = 96;
 
 export class ValueCache {
@@ -18,21 +20,25 @@ export class ValueCache {
     const clear = (): void => this.#reads.invalidate(() => true);
     endpoint.onEvent((event) => {
       if (event.kind === "value") this.#reads.invalidate((key) => key === event.key);
-      // Without an owner, the tab gets no events.
+      // Writes may have gone unnoticed: events were missed, or the role changed and a tab receives no events while it
+      // has no store owner.
       if (event.kind === "missed" || event.kind === "role") clear();
     });
-    // A read must fail from then on.
+    // Clear the cache when the endpoint closes, so that later reads fail.
     void endpoint.closed.then(clear);
   }
 
-  /** Callers share the result, so none may change it. */
+  /**
+   * Returns the value stored under `key`, from the cache if possible. The result is shared between callers, so do not
+   * mutate it.
+   */
   get<T>(key: string): Promise<T | undefined> {
     return this.#reads.get(key, () => this.#values.get(key)) as Promise<T | undefined>;
   }
 
   /**
-   * Like `Values.update`, but the next `get` returns the result even if this tab misses the event of its own write. A
-   * caller that writes whenever it reads an outdated value would otherwise never stop.
+   * Like `Values.update`, but guarantees that the next `get` sees the result even if this tab misses the event for its
+   * own write. Otherwise a caller that writes whenever it reads a stale value would loop forever.
    */
   async update<T>(key: string, change: (current: T | undefined) => T | undefined): Promise<T | undefined> {
     const written = await this.#values.update(key, change);
@@ -40,11 +46,11 @@ export class ValueCache {
     return written;
   }
 
-  /** Stores a number, unless a larger one is stored. */
+  /** Stores `wanted` under `key`, unless a larger number is already stored. */
   async raise(key: string, wanted: number): Promise<void> {
     const change = (before = wanted): number => Math.max(before, wanted);
     const stored = await this.#values.updateFrom(key, await this.get<number>(key), change);
-    // The write's own event has dropped the entry.
+    // The write's own event has evicted the entry, so cache the new value.
     await this.#reads.get(key, async () => stored);
   }
 }

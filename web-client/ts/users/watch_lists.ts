@@ -1,19 +1,23 @@
 /**
- * Any tab may store a new list of a user's devices, and a page that shows devices must follow it. This file watches the store's events for
- * those writes, and calls a listener when a list has really changed.
+ * Watches the store's events for writes to users' device lists, and calls a listener when a list has actually changed.
+ * Any tab may store a new list, and a page that shows devices must stay up to date.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { UserAddress } from "../rules/types.js";
 import { type Directory, userOfKey } from "./directory.js";
 
-/** Calls `listener` when a user's stored devices have changed. It reads nothing unless `isWanted`. Returns a function that stops it. */
+/**
+ * Calls `listener` whenever a user's stored devices change, and returns a function that stops watching. Nothing is read
+ * while `isWanted` returns false.
+ */
 export function watchLists(
   endpoint: Endpoint,
   directory: Directory,
   listener: (user: UserAddress) => void,
   isWanted = (): boolean => true,
 ): () => void {
-  // Each lookup writes its time. Reporting that would make a listener that looks the user up call itself for ever.
+  // Report only real changes. Every lookup rewrites the list's timestamp, so a listener that looks the user up would
+  // otherwise trigger itself forever.
   const reported = new Map<UserAddress, string>();
   const watching = new AbortController();
   const logFailure = endpoint.log.onFailure("reading the stored devices");
@@ -27,7 +31,7 @@ export function watchLists(
     for await (const event of endpoint.events({ signal: watching.signal })) {
       if (!isWanted()) continue;
       const changed = event.kind === "value" ? userOfKey(event.key) : undefined;
-      // A listener that throws must not end the loop.
+      // Not awaited, so that a listener that throws cannot end the loop.
       if (changed !== undefined) void review(changed);
       if (event.kind === "missed")
         for (const user of (await directory.users().catch(logFailure)) ?? []) void review(user);

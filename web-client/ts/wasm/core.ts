@@ -1,8 +1,8 @@
 /**
- * The protocol's rules run in a wasm module, the *core*, which must be started before use. This starts one instance for a whole page or
- * process (`loadCore`), or one that its caller shares with nobody (`startCore`).
+ * Instantiates the *core*, the wasm module that implements the protocol's rules. `loadCore` returns the instance shared
+ * by a whole page or process, and `startCore` creates a private one.
  */
-// A static import, because service workers forbid `import()`.
+// The wasm glue is imported statically, because service workers forbid `import()`.
 import { compileModule, mismatch, type WasmSource } from "./source.js";
 import * as core from "../conclave_web_client.js";
 
@@ -13,9 +13,10 @@ let compiled: Promise<WebAssembly.Module> | undefined;
 let loaded: Promise<Core> | undefined;
 
 /**
- * Loads the wasm module, once for the page. Importing the package does not fetch it.
+ * Loads and instantiates the wasm module, once per page. Merely importing the package does not fetch it.
  *
- * On Cloudflare each call gets a new instance. The runtime can end an invocation inside the module, which leaves its memory damaged.
+ * On Cloudflare, each call gets a new instance, because the runtime can terminate an invocation inside the module and
+ * leave its memory corrupted.
  *
  * @throws `ConclaveError` `module-unavailable`, retryable if the download failed. A later call tries again.
  */
@@ -28,7 +29,7 @@ export function loadCore(wasm: WasmSource | undefined): Promise<Core> {
   return loaded;
 }
 
-/** Like {@link loadCore}, but only downloads and compiles the module. Browsers do that off the page's thread. */
+/** Like {@link loadCore}, but only downloads and compiles the module, which browsers do off the main thread. */
 export function compileCore(wasm: WasmSource | undefined): Promise<WebAssembly.Module> {
   compiled ??= compileModule(wasm).catch((error: unknown) => {
     compiled = undefined;
@@ -38,7 +39,8 @@ export function compileCore(wasm: WasmSource | undefined): Promise<WebAssembly.M
 }
 
 /**
- * Starts an instance that shares no memory and no queue of tasks with any other. It is freed with its last reference.
+ * Creates an instance of the wasm module that shares no memory or task queue with any other. It is garbage-collected
+ * once nothing refers to it.
  *
  * @throws the errors of {@link loadCore}.
  */

@@ -1,12 +1,12 @@
 /**
- * An error loses its class and its code when it crosses from the wasm module, or between tabs. This converts errors to plain objects
- * and back.
+ * Converts errors to plain objects and back, because an error would lose its class and code when passed out of the wasm
+ * module or between tabs.
  */
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { isError } from "../rules/util/kinds.js";
 
-/** An error as the wasm module serializes it. */
+/** An error as serialised by the wasm module. */
 interface CoreFailure {
   readonly code: ErrorCode;
   readonly message: string;
@@ -14,7 +14,7 @@ interface CoreFailure {
   readonly cause?: unknown;
 }
 
-/** Serializes an error. The inverse of {@link fromCore}. */
+/** Serialises an error so that it can be sent to another tab or thread. The inverse of {@link fromCore}. */
 export function toCore(failure: unknown): object {
   if (!(failure instanceof ConclaveError)) return isError(failure) ? failure : new Error(describeError(failure));
   const { code, message, retryable, cause } = failure;
@@ -28,8 +28,8 @@ function isCoreFailure(value: unknown): value is CoreFailure {
 }
 
 /**
- * Converts a failure of the wasm module to a typed error. Any other value is returned unchanged: it is an abort reason,
- * or a bug that must not look like an expected failure.
+ * Converts a serialised failure from the wasm module to a `ConclaveError`. Any other value is returned unchanged,
+ * because it is either an abort reason or a bug, which must not look like an expected failure.
  */
 export function fromCore(thrown: unknown): unknown {
   if (!isCoreFailure(thrown)) return thrown;
@@ -37,7 +37,7 @@ export function fromCore(thrown: unknown): unknown {
   return new ConclaveError(code, message, { retryable, cause: fromCore(cause) });
 }
 
-/** Throws the result of {@link fromCore}. For the `catch` of a promise from the wasm module. */
+/** Throws the result of {@link fromCore}. Pass it to `catch` on a promise from the wasm module. */
 export function throwFromCore(thrown: unknown): never {
   throw fromCore(thrown);
 }

@@ -1,4 +1,7 @@
-/** wasm-bindgen cannot describe the plain objects that the module returns. So its declarations name these types, which are written by hand. */
+/**
+ * Hand-written types for the plain objects that the wasm module returns. wasm-bindgen cannot describe those objects, so
+ * the generated declarations refer to these types.
+ */
 import type { Wait } from "../rules/events.js";
 import type { Content, Invitation } from "../rules/types.js";
 
@@ -6,54 +9,60 @@ import type { Content, Invitation } from "../rules/types.js";
 export type StoreInspection =
   /** Create the store, because it does not exist. */
   | "create"
-  /** Open it as it is. */
+  /** Open the existing store unchanged. */
   | "reopen"
-  /** Back it up and migrate it to this release's layout. */
+  /** Back up the store and migrate it to this release's layout. */
   | "migrate"
-  /** Fail with this code and leave the store unchanged. */
+  /** Fail with this error code, or one of the following, and leave the store unchanged. */
   | "newer-schema"
   | "pre-reset"
   | "incompatible"
   | "moved"
   | "agent-lost";
 
-/** An invitation as a plain value. */
+/** An invitation without its methods, so that it can be passed between tabs. */
 export type RawInvitation = Omit<Invitation, "preview" | "devicesOf">;
 
-/** A wait without its time. `posts` has the hashes of the posts whose turn it is. */
+/**
+ * A `Wait` as the wasm module reports it, without the start time. `posts` contains the hashes of the posts that are
+ * next in line.
+ */
 export type RawWait = Omit<Wait, "since"> & { readonly posts: readonly string[] };
 
 /**
- * A post that this agent sent under a key.
+ * A post that this agent sent with an idempotency key.
  * @inline
  */
 export interface KeyedPost {
   readonly postId: string;
-  /** Pass it to `sendOnce` again to wait for the post. */
+  /** The post's content. Pass it to `sendOnce` again to wait for the post. */
   readonly content: Content;
-  /** `false` while the post is still on its way. */
+  /** Whether the post is certified. `false` while it is still pending. */
   readonly isCertified: boolean;
 }
 
 /**
- * A position in a history: the number of posts and of re-anchors before it. A *re-anchor* is an item with which the members agree to
- * continue the history after the backend was restored.
+ * A position in a history, given as the number of posts and the number of re-anchors before it. A *re-anchor* is an
+ * entry in which the members agree to continue the history after the backend has been restored.
  */
 export type Cursor = readonly [records: number, reanchors: number];
 
-/** The end of a history at its first read. A history only grows, so no data has to be copied. */
+/**
+ * Where a history ended when it was first read. Histories are append-only, so this defines a snapshot without copying
+ * any data.
+ */
 export interface SnapshotEnd {
   readonly end: Cursor;
   readonly head: string | null;
 }
 
 /**
- * The signed lines that say where a history ends: this agent's `ending`, and the other members' `confirmations`. `src/endpoint/ending.rs`
- * is the other side.
+ * The signed statements of where a history ends: this agent's own `ending`, and the other members' `confirmations`.
+ * Produced by `src/endpoint/ending.rs`.
  */
 export interface SignedHeads extends SnapshotEnd {
   readonly ending: string;
   readonly confirmations: readonly string[];
-  /** The ids of members that signed a record which this agent does not have. */
+  /** The ids of the members that signed a record that this agent does not have. */
   readonly differing: readonly string[];
 }

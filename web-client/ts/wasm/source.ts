@@ -1,6 +1,6 @@
 /**
- * Bundlers and runtimes put the wasm module in different places, and a missing module is hard to diagnose. This finds and compiles it,
- * and every failure names the address that was tried. Start at `compileModule`.
+ * Finds and compiles the wasm module. Bundlers and runtimes put it in different places, and a missing module is hard to
+ * diagnose, so every error names the location that was tried. Start at `compileModule`.
  */
 import { moduleAddress } from "../module_address.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -8,20 +8,23 @@ import { describeError, printableAddress } from "../rules/util/foreign_error.js"
 import { isError, isModule, isResponse, isUrl } from "../rules/util/kinds.js";
 
 /**
- * Where the wasm module is: its address, a response with it, its bytes, or the compiled module.
+ * A source for the wasm module: its URL or path, a response that contains it, its bytes, or the compiled module.
  * @inline
  */
 export type WasmSource = URL | string | Response | BufferSource | WebAssembly.Module;
 
-/** The module's name in the package's `exports`. */
+/** The wasm module's specifier in the package's `exports`. */
 const EXPORTED = "@conclave/client/conclave_web_client_bg.wasm";
 const ADVICE = `Copy ${EXPORTED} to that place, or pass its address or its bytes as the option \`wasm\``;
 const SERVER_ADVICE = `${ADVICE}. If this is Vite's dev server, just add \`optimizeDeps: { exclude: ["@conclave/client"] }\` to vite.config`;
 
-/** The first bytes of every module. They are also the smallest valid module. */
+/** The magic number and version that start every wasm module. On their own, they form the smallest valid module. */
 const PREAMBLE = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
 
-/** The parts of Node that read a file. They are not imported, because bundlers would try to resolve them. */
+/**
+ * The Node APIs needed to read a file. They are accessed through `process` because bundlers would try to resolve an
+ * import.
+ */
 interface NodeProcess {
   readonly argv: readonly string[];
   getBuiltinModule(name: "node:fs/promises"): { readFile(file: string): Promise<BufferSource> };
@@ -29,7 +32,11 @@ interface NodeProcess {
   getBuiltinModule(name: "node:module"): { createRequire(from: string): { resolve(name: string): string } };
 }
 
-/** @throws {@link ConclaveError} `module-unavailable`, retryable if a download failed. */
+/**
+ * Compiles the wasm module from `wasm`, or from its default location if that is `undefined`.
+ *
+ * @throws {@link ConclaveError} `module-unavailable`, retryable if a download failed.
+ */
 export async function compileModule(wasm: WasmSource | undefined): Promise<WebAssembly.Module> {
   if (typeof WebAssembly === "undefined") throw unavailable("WebAssembly is missing or switched off here");
   if (wasm === undefined) return fromDefaultPlace();
@@ -38,7 +45,7 @@ export async function compileModule(wasm: WasmSource | undefined): Promise<WebAs
   return isModule(wasm) ? wasm : fromBytes(wasm as BufferSource, "the option `wasm`");
 }
 
-/** The error for a module that compiles, but does not fit the package's scripts. */
+/** Creates the error for a wasm module that compiles but does not match this release's JavaScript. */
 export function mismatch(cause: unknown): ConclaveError {
   return unavailable(`it does not start (${describeError(cause)}). Use the file ${EXPORTED} of this release`, cause);
 }
@@ -47,7 +54,7 @@ async function fromDefaultPlace(): Promise<WebAssembly.Module> {
   try {
     return await fromAddress(defaultAddress());
   } catch (failure) {
-    // A bundle for a server leaves the file behind, but the package is usually still installed beside the program.
+    // Server bundles omit the wasm file, but the package is usually still installed next to the program.
     const installed = installedFile();
     if (installed === undefined) throw failure;
     return fromAddress(installed);
@@ -68,7 +75,7 @@ function nodeProcess(): NodeProcess | undefined {
   return process?.getBuiltinModule === undefined ? undefined : (process as NodeProcess);
 }
 
-/** The module's file, if the program's main script can import the package. */
+/** Returns the path of the wasm file in the installed package, if it can be resolved from the program's main script. */
 function installedFile(): string | undefined {
   const node = nodeProcess();
   try {
@@ -82,7 +89,7 @@ function installedFile(): string | undefined {
 async function fromAddress(address: string): Promise<WebAssembly.Module> {
   const node = nodeProcess();
   const isFileUrl = address.startsWith("file:");
-  // A Windows path begins like a scheme of one letter.
+  // Require a scheme of at least two characters, because a Windows drive letter looks like a one-letter scheme.
   const isPath = !/^[a-z][\w+.-]+:/i.test(address);
   if (node === undefined || !(isFileUrl || isPath)) return download(address);
   let bytes: BufferSource;
@@ -90,7 +97,7 @@ async function fromAddress(address: string): Promise<WebAssembly.Module> {
     const file = isFileUrl ? node.getBuiltinModule("node:url").fileURLToPath(address) : address;
     bytes = await node.getBuiltinModule("node:fs/promises").readFile(file);
   } catch (cause) {
-    // A window of Electron has Node too, and there a path may be relative to the page.
+    // An Electron window also has Node, but there the path may be relative to the page.
     if (isPath && "location" in globalThis && "document" in globalThis) return download(address);
     throw unavailable(`${address} can not be read (${describeError(cause)}). ${ADVICE}`, cause);
   }
@@ -112,7 +119,7 @@ async function fromResponse(response: Response, place: string): Promise<WebAssem
       undefined,
       status === 429 || status >= 500,
     );
-  // Only browsers gain by streaming, and Node refuses a `Response` that is not its own.
+  // Only browsers benefit from streaming compilation, and Node rejects a `Response` from another implementation.
   if (headers.get("content-type") === "application/wasm" && "compileStreaming" in WebAssembly && !nodeProcess()) {
     return WebAssembly.compileStreaming(response).catch(async (cause: unknown) => {
       const wasCompiling = (isError(cause) && cause.name === "CompileError") || (await isForbidden());
@@ -122,7 +129,7 @@ async function fromResponse(response: Response, place: string): Promise<WebAssem
   const bytes = await response.arrayBuffer().catch((cause: unknown) => {
     throw downloadFailure(place, cause);
   });
-  // Many servers answer a missing file with the app's own page.
+  // Many servers respond to a request for a missing file with the app's HTML page.
   if (!PREAMBLE.every((byte, at) => new Uint8Array(bytes)[at] === byte))
     throw unavailable(
       `${place} is not WebAssembly, but ${headers.get("content-type") ?? "something else"}. ${SERVER_ADVICE}`,
@@ -136,11 +143,14 @@ function fromBytes(bytes: BufferSource, place: string): Promise<WebAssembly.Modu
   });
 }
 
-/** Whether even the smallest module is refused. Browsers report a policy and a wrong file with the same error. */
+/**
+ * Returns whether a security policy forbids compiling wasm, by trying the smallest valid module. Browsers report a
+ * policy violation and an invalid file with the same error.
+ */
 function isForbidden(): Promise<boolean> {
   return WebAssembly.compile(Uint8Array.from(PREAMBLE)).then(
     () => false,
-    // Expected: the CompileError of a security policy, which is the answer.
+    // Expected: a CompileError caused by the security policy, which is what this probes for.
     () => true,
   );
 }

@@ -1,4 +1,4 @@
-// In which order `serve` works on messages.
+// Tests the order in which `serve` processes messages.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,12 +6,15 @@ import { FairScheduler } from "./fair_scheduler.ts";
 
 const HANDLING = ["handle", "recover"];
 
-/** A message is named by its sender and a number, such as `ann 1`, and perhaps its conversation: `ann 1 team`. `ann:a` is a device. */
+/**
+ * Drives a `FairScheduler` with named messages. A name consists of the sender, a number and optionally the
+ * conversation, as in `ann 1` or `ann 1 team`. The sender `ann:a` is a device of the user `ann`.
+ */
 class Driver {
   now = 0;
-  /** The running steps, by the name of their message. */
+  /** The running steps, keyed by message name. */
   running = new Map();
-  /** The names of the messages that a crash has interrupted. */
+  /** The names of the messages whose handler was interrupted by a crash. */
   interrupted = new Set();
   #sequence = 0;
 
@@ -27,7 +30,10 @@ class Driver {
     return this;
   }
 
-  /** Starts what can start. Checks and finishes end at once, except those of the messages in `slow`. Returns who is being handled. */
+  /**
+   * Starts every runnable step and returns the names of the messages now being handled. `check` and `finish` steps
+   * complete immediately, unless the message's name matches `slow`.
+   */
   settle(slow = /^$/) {
     for (let turn; (turn = this.scheduler.start(this.now)); ) {
       const { name } = turn.job;
@@ -39,14 +45,14 @@ class Driver {
     return [...this.running].flatMap(([name, { step }]) => (HANDLING.includes(step) ? [name] : []));
   }
 
-  /** Ends a running step with a method of `FairScheduler`. */
+  /** Ends the running step of the message `name` by calling the given `FairScheduler` method. */
   end(name, method, argument) {
     const { job } = this.running.get(name);
     this.running.delete(name);
     return this.scheduler[method](job, argument);
   }
 
-  /** Handles one message at a time, and returns their order. */
+  /** Handles the queued messages one at a time and returns their names in the order handled. */
   order(slow) {
     const names = [];
     for (let name; ([name] = this.settle(slow)), name; names.push(name)) this.end(name, "advance", "finish");

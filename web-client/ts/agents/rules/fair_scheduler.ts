@@ -1,57 +1,70 @@
 /**
- * One busy sender must not keep an agent from the others. This is a hierarchical round-robin scheduler, which decides which message `serve`
- * works on next. Does no I/O. Start at `FairScheduler.start`.
+ * A hierarchical round-robin scheduler that decides which message `serve` processes next, so that one busy sender
+ * cannot starve the others. Does no I/O. Start at `FairScheduler.start`.
  *
- * - It rotates over the ranks, over the *parties* within a rank, and over the *flows* of a party. A party is a user with all its
- *   devices, or any other agent, and runs one step at most. A flow is one sender's queue in one conversation.
- * - Each of these has a *ticket* from a rising counter. The lowest goes first, and gets a new ticket when it has been served.
- * - A conversation keeps its order. Only a sender whose message has failed, or is held, is overtaken by the other members.
- * - Messages that a crash has interrupted are handled one at a time, so a second crash shows which of them is at fault.
- * - The steps that may wait for the network take no handler's slot, and each rank has its own slots for them.
+ * - It rotates over the ranks (preferred, known, stranger), over the *parties* within a rank, and over the *flows* of a
+ *   party. A party is a user with all their devices, or an agent without a user, and runs at most one step at a time. A
+ *   flow is one sender's queue in one conversation.
+ * - Each rank, party and flow holds a *ticket* from an increasing counter. The lowest ticket goes first, and its holder
+ *   takes a new one after being served.
+ * - Messages in a conversation are processed in order, except that other members may overtake a sender whose message
+ *   has failed or is held.
+ * - Messages that were interrupted by a crash are handled one at a time, so that a second crash identifies the culprit.
+ * - Steps that may wait for the network do not occupy a handler slot. Each rank has separate slots for them.
  */
 import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 import { SortedSet } from "./sorted_set.js";
 
 /**
- * A message is checked, then handled, and then finished: its reply is stored, and it is acknowledged. `recover` takes the
- * place of `handle` if an earlier call of the handler for that message never ended.
+ * A step in processing a message. A message is checked, then handled, and then finished, which stores the reply and
+ * acknowledges the message. `recover` replaces `handle` if an earlier handler call for the message never completed.
  */
 export type MessageStep = "check" | "handle" | "recover" | "finish";
 
-/** A sender's class: named in the option `preferred`, another contact, or neither. They get their first turn in this order. */
+/**
+ * A sender's scheduling class: listed in the `preferred` option, any other known sender, or a stranger. The ranks take
+ * their first turns in that order.
+ */
 export type Rank = "preferred" | "known" | "stranger";
 
-/** How many messages of one rank are checked at once, and how many are finished at once. */
+/** The maximum number of concurrent `check` steps per rank. The same limit applies separately to `finish` steps. */
 const NETWORK_SLOTS = 4;
 
-/** The cap of the exponential backoff after a failure. */
+/** The maximum backoff delay before a failed message is retried. */
 const RETRY_MS_MAX = 300_000;
 
-/** A message that is not acknowledged yet. */
+/** A queued message that has not been acknowledged yet. */
 export interface Job {
   readonly sequence: number;
   readonly conversation: string;
   readonly sender: string;
 }
 
-/** A `failed` or `held` message waits for its backoff. `held` means that it may not be handled yet, and can end early, by `release`. */
+/**
+ * The scheduling state of the first message in a sender's queue. A `failed` or `held` message is waiting for its
+ * backoff to expire. `held` means that the message is not allowed to be handled yet, and `release` can end that wait
+ * early.
+ */
 type Phase = { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
 
-/** A run queue for each step. The lowest ticket goes first. */
+/** One run queue per step, each ordered by ticket, lowest first. */
 type RunQueues<T> = Readonly<Record<MessageStep, SortedSet<T>>>;
 
 interface Party<T> {
   readonly name: string;
   ticket: number;
   rank: Rank;
-  /** How many flows it has. */
+  /** The number of flows (queues of one sender in one conversation) that belong to this party. */
   flows: number;
   isRunning: boolean;
-  /** The flows that wait only for their turn. */
+  /** The party's flows that are ready to run, grouped by their next step. */
   readonly ready: RunQueues<Flow<T>>;
 }
 
-/** One sender's messages in one conversation. `step`, `phase` and `failures` are about `first`. */
+/**
+ * The queue of one sender's messages in one conversation. `step`, `phase` and `failures` describe `first`, the message
+ * at the front.
+ */
 interface Flow<T> {
   ticket: number;
   party: Party<T>;
@@ -74,7 +87,7 @@ const newRunQueues = <T>(): RunQueues<T> => ({
 const callsHandler = (step: MessageStep): boolean => step === "handle" || step === "recover";
 const slotOf = (step: MessageStep, rank: Rank): string => (callsHandler(step) ? step : `${step} ${rank}`);
 
-/** Returns the item with the lowest key. Keys are compared number by number. */
+/** Returns the item with the lowest key, comparing keys lexicographically. */
 function lowest<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): T | undefined {
   let best: { item: T; key: readonly number[] } | undefined;
   for (const item of items) {
@@ -86,38 +99,49 @@ function lowest<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): 
 }
 
 /**
- * Times are in milliseconds, on any one clock. After `start` has returned a job, call one of `advance`, `done`, `fail` and the two holds.
- * A step looks only at its own conversation and at the heads of the run queues, however many messages wait.
+ * A round-robin scheduler that picks the next message to process, sharing turns fairly among senders.
+ *
+ * After `start` returns a job, report the outcome with one of `advance`, `done`, `fail`, `hold` or `holdForDevice`.
+ * Times are in milliseconds, and may come from any clock as long as it is always the same one. Scheduling a step
+ * examines only its own conversation and the heads of the run queues, however many messages are queued.
  */
 export class FairScheduler<T extends Job> {
   readonly #concurrency: number;
   readonly #firstRetryMs: number;
-  /** The flows by conversation and sender. None is empty. */
+  /**
+   * The message queues (flows), keyed by conversation and then by sender. Empty flows and conversations are removed.
+   */
   readonly #conversations = new Map<string, Map<string, Flow<T>>>();
   readonly #parties = new Map<string, Party<T>>();
-  /** The parties that run nothing, and have a flow that is ready for the step. */
+  /** For each rank and step, the idle parties that have a message ready for that step. */
   readonly #runQueues: Record<Rank, RunQueues<Party<T>>> = {
     preferred: newRunQueues(),
     known: newRunQueues(),
     stranger: newRunQueues(),
   };
-  /** The flows that have failed or are held, by the time at which they come again. */
+  /** The failed and held flows, ordered by the time at which they are due to be retried. */
   readonly #delayed = new SortedSet<Flow<T>>();
-  /** The queued messages, so that none is added twice. */
+  /** The sequence numbers of the queued messages, used to ignore duplicates. */
   readonly #sequences = new Set<number>();
-  /** How many steps are running, by `slotOf`. */
+  /** The number of running steps in each slot pool, keyed by the result of `slotOf`. */
   readonly #usedSlots = new Map<string, number>();
   readonly #rankTickets: Record<Rank, number> = { preferred: -3, known: -2, stranger: -1 };
   #flows = 0;
   #nextTicket = 0;
 
-  /** `concurrency` is the number of handlers that may run at once. */
+  /**
+   * Creates a scheduler that runs up to `concurrency` handlers at a time. The backoff after a failure starts at
+   * `firstRetryMs`.
+   */
   constructor(concurrency: number, firstRetryMs: number) {
     this.#concurrency = concurrency;
     this.#firstRetryMs = firstRetryMs;
   }
 
-  /** Queues a message, unless it is queued already. `rank` replaces the party's earlier one. Pass the sender's `user` if it is known. */
+  /**
+   * Queues a message, unless it is already queued. `rank` replaces the previous rank of the sender's party. Pass the
+   * sender's `user` if known, so that all of the user's devices share one turn.
+   */
   add(job: T, rank: Rank, user?: string): void {
     if (this.#sequences.has(job.sequence)) return;
     this.#sequences.add(job.sequence);
@@ -134,7 +158,7 @@ export class FairScheduler<T extends Job> {
     this.#requeueConversation(flow);
   }
 
-  /** Returns a step to start now. Call it again until it returns `undefined`. */
+  /** Marks the next runnable step as running and returns it. Call repeatedly until it returns `undefined`. */
   start(now: number): { readonly job: T; readonly step: MessageStep } | undefined {
     while (this.#delayed.size > 0 && this.dueAt <= now) this.#resume(this.#delayed.first as Flow<T>);
     const heads = RANKS.flatMap((rank) =>
@@ -153,7 +177,10 @@ export class FairScheduler<T extends Job> {
     return { job: flow.first, step: flow.step };
   }
 
-  /** The step has succeeded, and `next` follows it. A sender is its own party until its `user` is known. */
+  /**
+   * Records that the job's running step succeeded, and queues the step `next`. Passing `user` moves the sender's queue
+   * into that user's party; until then, the sender is scheduled as a party of its own.
+   */
   advance(job: T, next: MessageStep, user?: string): void {
     const flow = this.#stop(job);
     const before = flow.party;
@@ -165,7 +192,7 @@ export class FairScheduler<T extends Job> {
     this.#requeueConversation(flow);
   }
 
-  /** The message is acknowledged. */
+  /** Removes a message that has been acknowledged, and moves on to the sender's next message in the conversation. */
   done(job: T): void {
     const flow = this.#toBack(this.#stop(job));
     this.#sequences.delete(job.sequence);
@@ -179,37 +206,49 @@ export class FairScheduler<T extends Job> {
     this.#requeueConversation(flow);
   }
 
-  /** The step has failed. Returns the wait until the next attempt. A failure to finish does not run the handler again. */
+  /**
+   * Records that the job's running step failed, and returns the delay in milliseconds until it is retried. Retrying a
+   * failed `finish` step does not run the handler again.
+   */
   fail(job: T, now: number): number {
     return this.#delay(job, "failed", now);
   }
 
-  /** The message may not be handled yet. It is checked again like a failed one, or after `release`. */
+  /**
+   * Postpones a message that is not allowed to be handled yet. It is retried after the same backoff as a failed
+   * message, or earlier if `release` is called.
+   */
   hold(job: T, now: number): void {
     this.#delay(job, "held", now);
   }
 
-  /** Like `hold`, for an obstacle whose end causes a `release`. A device may never return, so the backoff grows to a day. */
+  /**
+   * Postpones a message like `hold`, but lets the backoff grow to a day, because the device being waited for may never
+   * return. Use it only if `release` will be called when the obstacle is removed.
+   */
   holdForDevice(job: T, now: number): void {
     this.#delay(job, "held", now, DAY_MS);
   }
 
-  /** Something has changed that may let the held messages pass. */
+  /** Makes all held messages runnable again. Call it after a change that may have unblocked them. */
   release(): void {
     for (const flow of this.#delayed.items()) if (flow.phase.kind === "held") this.#resume(flow);
   }
 
-  /** When the next failed or held message is due; `Infinity` if there is none. */
+  /** The time at which the next failed or held message is due to be retried, or `Infinity` if there is none. */
   get dueAt(): number {
     return this.#delayed.firstKey;
   }
 
-  /** Whether any message is running, or waits only for its turn. */
+  /** Whether any message is running or ready to run, as opposed to waiting out a backoff. */
   get isBusy(): boolean {
     return this.#flows > this.#delayed.size;
   }
 
-  /** Counts a further flow of a party. A new party begins with the given ticket and rank. */
+  /**
+   * Counts one more flow for the party `name` and returns that party, creating it with the given ticket and rank if
+   * necessary.
+   */
   #join(name: string, { ticket, rank }: Pick<Party<T>, "ticket" | "rank">): Party<T> {
     const party = this.#parties.get(name) ?? { name, ticket, rank, flows: 0, isRunning: false, ready: newRunQueues() };
     this.#parties.set(name, party);
@@ -224,7 +263,10 @@ export class FairScheduler<T extends Job> {
     this.#requeueParty(party);
   }
 
-  /** Brings the run queues up to date after a flow has changed. Of its conversation's flows, only the current one is ready. */
+  /**
+   * Updates the run queues after a flow has changed. Of the flows in its conversation, only the one chosen by
+   * `currentOf` can be ready.
+   */
   #requeueConversation({ first }: Flow<T>): void {
     const flows = [...(this.#conversations.get(first.conversation)?.values() ?? [])];
     const current = currentOf(flows);
@@ -271,7 +313,7 @@ export class FairScheduler<T extends Job> {
     const waitMs = backoffMs({ first: this.#firstRetryMs, longest }, ++flow.failures);
     flow.phase = { kind };
     this.#delayed.set(flow, now + waitMs);
-    // The sender may be blocked or retired by then.
+    // Check the message again before retrying the handler, because the sender may have been blocked or retired by then.
     if (callsHandler(flow.step)) flow.step = "check";
     this.#requeueConversation(flow);
     return waitMs;
@@ -284,7 +326,10 @@ export class FairScheduler<T extends Job> {
   }
 }
 
-/** The flow that a conversation works on: the one that has begun, or else the one with the oldest message. */
+/**
+ * Picks which of a conversation's flows (per-sender queues) goes next: the one already in progress, or else the one
+ * with the oldest message. Failed and held flows are skipped.
+ */
 function currentOf<T extends Job>(flows: readonly Flow<T>[]): Flow<T> | undefined {
   const active = flows.filter(({ phase }) => phase.kind === "waiting" || phase.kind === "running");
   return lowest(active, ({ phase, step, first }) => [

@@ -1,6 +1,6 @@
 /**
- * The scheduler needs a priority queue in which any item can be moved or deleted. This is a set whose items are sorted by a number. Among
- * equal numbers, the item that was set first comes first.
+ * A set whose items are sorted by a numeric key. Items with equal keys stay in the order in which they were set. The
+ * scheduler uses it as a priority queue in which any item can be moved or deleted.
  */
 export class SortedSet<T> {
   readonly #items: T[] = [];
@@ -14,17 +14,17 @@ export class SortedSet<T> {
     return this.#items[0];
   }
 
-  /** `Infinity` if the set is empty. */
+  /** The lowest key, or `Infinity` if the set is empty. */
   get firstKey(): number {
     return this.#keys.get(this.#items[0] as T) ?? Infinity;
   }
 
-  /** A copy, so the set may change during a loop. */
+  /** Returns a sorted copy of the items, so the set can be modified while iterating over them. */
   items(): T[] {
     return [...this.#items];
   }
 
-  /** Adds an item, or moves it. */
+  /** Inserts `item` with the given key, or moves it if it is already in the set. */
   set(item: T, key: number): void {
     this.delete(item);
     this.#items.splice(this.#countUpTo(key), 0, item);

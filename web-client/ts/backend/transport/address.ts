@@ -1,12 +1,17 @@
-/** An app can write a deployment's URL in many forms, but each RPC's path is appended to it. This checks it and gives it one form. */
+/** Validates and normalises a deployment's URL, so that an RPC path can be appended to it however the app wrote it. */
 
-/** Only these forms are relative. Otherwise `conclave.example` would silently be a folder of the page. */
+/**
+ * Matches the URLs that are treated as relative: those that start with `/`, `./` or `../`. Without this restriction,
+ * `conclave.example` would silently resolve to a path relative to the page.
+ */
 const RELATIVE = /^\.{0,2}\//;
 
 /**
- * Returns a deployment's base address, without a trailing slash. In a page or a worker, `url` may be relative, as for `fetch`.
+ * Returns a deployment's base URL, without a trailing slash. In a page or a worker, `url` may be relative, as with
+ * `fetch`.
  *
- * @throws TypeError if `url` is not an HTTP or HTTPS URL. Neither it nor a cause quotes `url`, which may contain a secret.
+ * @throws TypeError if `url` is not an HTTP or HTTPS URL. Neither the error nor its cause quotes `url`, which may
+ *   contain a secret.
  */
 export function baseAddress(url: string | URL): string {
   const isRelative = typeof url === "string" && RELATIVE.test(url);
@@ -17,7 +22,7 @@ export function baseAddress(url: string | URL): string {
   try {
     parsed = new URL(String(url), base);
   } catch {
-    // Expected: the TypeError of `URL`. It would show the address, so the error below replaces it.
+    // Expected: a TypeError from `URL`. Its message would reveal the URL, so the error below is thrown instead.
   }
   if (parsed?.protocol !== "https:" && parsed?.protocol !== "http:")
     throw new TypeError("`url` is not an address that begins with https:// or http://, or in a page with /");

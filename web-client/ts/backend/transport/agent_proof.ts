@@ -1,38 +1,52 @@
 /**
- * The deployment must know which agent makes a call. So an endpoint's calls carry a *proof*: a short-lived token that the wasm module
- * signs with the agent's key. This caches and renews it (docs/decisions/0013).
+ * Caches and renews an agent's *proof*: a short-lived token that the wasm module signs with the agent's key. An
+ * endpoint's calls carry it so that the deployment knows which agent is calling (docs/decisions/0013).
  */
 import { Deferred } from "../../rules/util/deferred.js";
 import { ClockOffset } from "../../time/offset.js";
 import { isDeviceRetired, isProofRefused } from "./details.js";
 import { CallFailure, type End } from "./status.js";
 
-/** A proof is valid for ten minutes, and is replaced after five. */
+/** The age at which an agent's proof is renewed: halfway through its ten-minute lifetime. */
 const RENEW_AFTER_SECONDS = 300;
 
-/** Signs a proof for the deployment with this identifier, dated in seconds since the Unix epoch. */
+/**
+ * Signs an agent's proof (its short-lived identity token) for the deployment `identifier`. `nowSeconds` is in seconds
+ * since the Unix epoch.
+ */
 export type Sign = (identifier: string, nowSeconds: number) => string;
 
-/** Caches one agent's latest proof. Proofs are dated by the deployment's clock, so a wrong local clock does no harm. */
+/**
+ * Caches and renews an agent's proof, the short-lived signed token that identifies the agent to the deployment. Proofs
+ * are timestamped using the deployment's clock, so an incorrect local clock does no harm.
+ */
 export class ProofSource {
-  /** Unset until the agent is registered. Calls carry no proof until then. */
+  /** The function that signs proofs. It is unset until the agent is registered, and until then calls carry no proof. */
   sign: Sign | undefined;
   readonly #fetchIdentifier: () => Promise<string>;
-  /** The deployment's identifier, which every proof names. */
+  /** The deployment's identifier, which is included in every proof. */
   #identifier: Promise<string> | undefined;
   #proof: { readonly text: string; readonly signedAt: number } | undefined;
   readonly #offset = new ClockOffset();
   #refusal = new Deferred<void>();
   readonly #retirement = new AbortController();
-  /** Aborts when the deployment says that the agent is a retired device. The reason is the failure of all later calls. */
+  /**
+   * Aborts when the deployment reports that the agent is a retired device. All later calls fail with the abort reason.
+   */
   readonly retired = this.#retirement.signal;
 
-  /** `fetchIdentifier` must call the deployment, so that its time is known before a proof is signed. */
+  /**
+   * Creates a proof cache. `fetchIdentifier` must make a call to the deployment, so that the deployment's time is known
+   * before a proof is signed.
+   */
   constructor(fetchIdentifier: () => Promise<string>) {
     this.#fetchIdentifier = fetchIdentifier;
   }
 
-  /** Returns a current proof. Rejects if `fetchIdentifier` does, or if the agent is retired. */
+  /**
+   * Returns a valid proof, signing a new one if necessary, or `undefined` if the agent is not registered yet. Rejects
+   * if `fetchIdentifier` rejects or the agent is retired.
+   */
   async proof(): Promise<string | undefined> {
     const { sign } = this;
     if (sign === undefined) return undefined;
@@ -48,27 +62,35 @@ export class ProofSource {
     return this.#proof.text;
   }
 
-  /** The deployment's time minus the local time; 0 until the deployment has answered. */
+  /** The deployment's time minus the local time, or 0 until the deployment has responded. */
   get offsetMs(): number {
     return this.#offset.get() ?? 0;
   }
 
-  /** Like `offsetMs`, but `undefined` until the deployment has answered. After a jump of the local clock, it first waits for `call`. */
+  /**
+   * Returns the deployment's time minus the local time, or `undefined` until the deployment has responded. If the local
+   * clock has jumped, first awaits `call`, which should make a request so that the offset is measured again.
+   */
   async checkedOffsetMs(call: () => Promise<unknown>): Promise<number | undefined> {
     if (this.#offset.isEstimate()) await call();
     return this.#offset.get();
   }
 
-  /** Call this before a request. The result takes the deployment's time from its response, in seconds since the Unix epoch. */
+  /**
+   * Starts measuring the clock offset. Call it before a request, and pass the deployment's time from the response, in
+   * seconds since the Unix epoch, to the returned function.
+   */
   timeTaker(): (seconds: number) => void {
     const take = this.#offset.measure();
     return (seconds) => take(seconds * 1_000 - Date.now());
   }
 
   /**
-   * Looks at the end of a call or stream. A refused proof is dropped, and the end becomes `unavailable`: the clock may have
-   * jumped, and the next proof may pass. A retired device gets `unavailable` too: a refusal would end its endpoint, and its history
-   * must stay readable. Other ends are returned unchanged.
+   * Inspects the final status of a call or stream, and returns the status to report in its place.
+   *
+   * If the proof was rejected, it is discarded and the status becomes `unavailable`, because the clock may have jumped
+   * and the next proof may be accepted. For a retired device the status also becomes `unavailable`, because a permanent
+   * rejection would close the endpoint, whose history must stay readable. Any other status is returned unchanged.
    */
   review(end: End): End {
     if (isDeviceRetired(end)) {
@@ -82,7 +104,7 @@ export class ProofSource {
     return { ...end, code: "unavailable" };
   }
 
-  /** Resolves when the deployment next refuses a proof. */
+  /** Resolves the next time the deployment rejects a proof. */
   nextRefusal(): Promise<void> {
     return this.#refusal.promise;
   }

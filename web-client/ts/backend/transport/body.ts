@@ -1,4 +1,7 @@
-/** Where WebSockets do not get through, this runs a stream over the body of an HTTP response. Its request is one message. */
+/**
+ * Runs a stream over an HTTP response body, for networks that block WebSockets. The request consists of a single
+ * message.
+ */
 import type { Bytes } from "../../rules/util/bytes.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import type { ResponseItem } from "./frames.js";
@@ -6,7 +9,10 @@ import { request, type RequestOptions } from "./response.js";
 import { localEnd, unexpectedEnd } from "./status.js";
 import type { Carrier } from "./stream.js";
 
-/** Sends the request at once, and reads one arrival for each `pull`. */
+/**
+ * Opens a stream over an HTTP response body. The request is sent immediately, and each `pull` passes the next message,
+ * or the final status, to `sink`.
+ */
 export function carryByBody(
   path: string,
   body: Bytes,
@@ -15,7 +21,8 @@ export function carryByBody(
 ): Carrier {
   const abort = new AbortController();
   const response = request(path, body, { ...options, signal: abort.signal });
-  // `pull` reports a failure, but a stream may be closed before it is read.
+  // Avoid an unhandled rejection: `pull` normally reports a failed request, but the stream may be closed before it is
+  // ever read.
   void settlementOf(response);
   let isPulling = false;
   const pull = async () => {

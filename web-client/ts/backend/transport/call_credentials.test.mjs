@@ -1,4 +1,4 @@
-// Tests which refusals make a call try again with a new token or proof.
+// Tests which rejections cause a call to be retried with a new token or proof.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +21,10 @@ function numbered(name) {
   return () => `${name}${(count += 1)}`;
 }
 
-/** Returns a line for each failure: what the attempt sent, and then `retry` or the code that ends the call. */
+/**
+ * Simulates a call that fails with each of `failures` in turn. Returns one line per attempt: the credentials sent,
+ * followed by `retry` or the code that ends the call.
+ */
 async function attempts(failures, credential = numbered("token")) {
   const proofs = new ProofSource(async () => "deployment");
   proofs.sign = numbered("proof");

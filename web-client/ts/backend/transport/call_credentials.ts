@@ -1,9 +1,9 @@
 /**
- * The deployment can refuse a call because its token or its agent's proof is out of date. This supplies both for each attempt of one
- * unary call, and decides whether new ones are worth another attempt.
+ * Supplies the bearer token and the agent's proof for each attempt of a unary call, and decides whether to retry with
+ * fresh ones when the deployment rejects either as out of date.
  *
- * A *proof* is a short-lived token that the agent signs; see `agent_proof.ts`. Each of the two is renewed once, so there are three
- * attempts at most.
+ * A *proof* is a short-lived token signed by the agent; see `agent_proof.ts`. The token and the proof are each renewed
+ * at most once, so there are at most three attempts.
  */
 import type { ProofSource } from "./agent_proof.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
@@ -21,27 +21,31 @@ export class CallCredentials {
     this.#proofs = proofs;
   }
 
-  /** The token and the proof for the next attempt. */
+  /** Returns the bearer token and the agent's proof for the next attempt. */
   async next(): Promise<CallerIdentity> {
     const [token, proof] = await Promise.all([this.#credential.token(this.#refusedToken), this.#proofs?.proof()]);
     return { token, proof };
   }
 
-  /** Takes the failure of an attempt, and what that attempt sent. Returns `retry`, or the failure that ends the call. */
+  /**
+   * Handles a failed attempt, given the credentials that it sent. Returns `retry` if fresh credentials may help, or
+   * otherwise the failure that ends the call.
+   */
   failed(failure: CallFailure, { token, proof }: CallerIdentity): CallFailure | "retry" {
     const { end } = failure;
     const proofs = this.#proofs;
     this.#failures += 1;
     if (proofs !== undefined && isDeviceRetired(end)) return new CallFailure(proofs.review(end));
-    // A proxy that checks the token answers HTTP 401. A new token helps there too.
+    // The status need not come from the deployment: a proxy that checks the token responds with HTTP 401, and a new
+    // token helps there too.
     if (end.code !== "unauthenticated") return failure;
     if (proofs !== undefined && isProofRefused(end)) {
-      // The review also drops the proof, so the next attempt signs a new one.
+      // `review` also discards the proof, so the next attempt signs a new one.
       const reviewed = proofs.review(end);
       return this.#failures === 1 ? "retry" : new CallFailure(reviewed);
     }
     if (this.#credential.isRenewable && this.#refusedToken === undefined) {
-      // The one renewal is used, even if there was no token.
+      // Mark the single token renewal as used, even if no token was sent.
       this.#refusedToken = token ?? "";
       return "retry";
     }

@@ -1,14 +1,19 @@
 /**
- * Decides whether a secret may be sent to an address: over HTTPS, or over plain HTTP that stays on this machine.
+ * Decides whether a secret may be sent to a URL: only over HTTPS, or over plain HTTP that never leaves this machine.
  *
- * This file is JavaScript without imports, because the `conclave` command runs it from a checkout before anything is built.
+ * This file is plain JavaScript without imports, because the `conclave` command runs it from a checkout before anything
+ * has been built.
  */
 
-/** `URL` has normalized the host. RFC 6761 reserves the names under `localhost`. */
+/**
+ * Matches a loopback hostname that has been normalised by `URL`. RFC 6761 reserves all names under `localhost` for
+ * loopback.
+ */
 const LOOPBACK = /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/;
 
 /**
- * Returns `undefined` if nobody on the way to `url` can read a secret. Otherwise returns the problem, as a sentence without its subject.
+ * Checks whether a secret sent to `url` could be read in transit. Returns `undefined` if not, and otherwise a
+ * description of the problem that lacks a subject ("must start with …"), for the caller to prefix.
  *
  * @param {URL} url
  * @returns {string | undefined}
@@ -17,7 +22,8 @@ export function cleartextProblem({ protocol, hostname, host }) {
   if (protocol === "https:") return undefined;
   if (protocol !== "http:" || !LOOPBACK.test(hostname))
     return "must start with https://, or with http:// for this machine, because it gets a secret";
-  // Unlike browsers, Node, Bun and Deno use a proxy for loopback addresses too, and have no common option against that.
+  // Unlike browsers, Node, Bun and Deno send even loopback requests through a proxy, and have no common option to
+  // prevent it.
   const env = proxyEnvironment();
   const variable = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"].find((name) => env[name]);
   const exempt = (env["no_proxy"] ?? env["NO_PROXY"] ?? "").split(/[\s,]+/);
@@ -26,14 +32,14 @@ export function cleartextProblem({ protocol, hostname, host }) {
 }
 
 /**
- * The environment, if this runtime takes its proxy from there.
+ * Returns the environment variables if this runtime reads its proxy settings from them, and otherwise an empty object.
  *
  * @returns {Record<string, string | undefined>}
  */
 function proxyEnvironment() {
   const process = Reflect.get(globalThis, "process");
   const deno = Reflect.get(globalThis, "Deno");
-  // Without the permission, Deno would prompt or throw.
+  // Check the `env` permission first, because without it Deno would prompt or throw.
   if (deno) return deno.permissions.querySync?.({ name: "env" }).state === "granted" ? deno.env.toObject() : {};
   const env = process?.env ?? {};
   const isOn = env.NODE_USE_ENV_PROXY === "1" || `${process?.execArgv} ${env.NODE_OPTIONS}`.includes("--use-env-proxy");

@@ -1,9 +1,9 @@
 /**
- * Every call to a deployment needs a credential and a timeout, must wait at rate limits, and must recover when the network changes.
- * `Connection` joins the parts that do that for unary calls and streams, and treats messages as bytes. Start at `unary` and `openDuplex`.
+ * `Connection` combines what every unary call and stream to a deployment needs: credentials, timeouts, waiting out rate
+ * limits, and recovery after a network change. It treats messages as opaque bytes. Start at `unary` and `openDuplex`.
  *
- * A `Backend` and several endpoints can share one connection. Each endpoint uses a *clone* of it, which adds its log and its agent's
- * *proof*: a signed token that says which agent calls.
+ * A `Backend` and several endpoints can share one connection. Each endpoint uses a *clone*, which adds the endpoint's
+ * log and its agent's *proof*: a signed token that identifies the calling agent.
  */
 import { Log } from "../../rules/log/log.js";
 import { abortable } from "../../rules/util/abort.js";
@@ -34,33 +34,42 @@ const UNARY_TIMEOUT_MS = 15_000;
 /** The property under which an object exposes its shareable connection. */
 export const CONNECTION: unique symbol = Symbol("connection");
 
-/** How to make a unary call. */
+/** Options for a unary call. */
 export interface UnaryOptions {
   readonly timeoutMs?: number;
-  /** The call may run only in this *Router instance*: the id of the backend's order of messages, which a restore changes. */
+  /**
+   * The Router instance that the backend must be in for the call to run. A Router instance identifies the backend's
+   * current message ordering, and changes when the backend is restored.
+   */
   readonly expectedRouterInstance?: string | undefined;
-  /** Sends no credential and no proof (CONF-029). */
+  /** Whether to send the call anonymously, without a credential or agent proof (CONF-029). */
   readonly isPublic?: boolean;
-  /** Called before each wait for a limit. */
+  /**
+   * Called before each wait for a rate limit, with the limit's category and the delay that the deployment requested.
+   */
   readonly onLimit?: (category: string, delayMs: number) => void;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A logical connection. It keeps nothing open while there are no calls or streams. */
+/** A logical connection to a deployment. It holds no network connection open while there are no calls or streams. */
 export class Connection {
-  /** The deployment's base address, without a trailing slash. */
+  /** The deployment's base URL, without a trailing slash. */
   readonly url: string;
   readonly #http: HttpSettings;
-  /** The same for all clones. */
+  /** The state shared by this connection and all its clones. */
   #shared: ConnectionParts & { readonly streams: StreamOpener };
   #log = new Log({});
   #proofs: ProofSource | undefined;
-  /** The latest stream over a WebSocket. An agent's calls travel on it. */
+  /** The most recently opened WebSocket stream, whose socket can also carry the agent's unary calls. */
   #duplex: Stream | undefined;
-  /** Returns, once, the WebSocket that `prepareDuplex` has begun to connect. */
+  /** Takes the WebSocket that `prepareDuplex` started connecting. It returns the socket only once. */
   #takeEarlySocket: (() => WebSocket | undefined) | undefined;
 
-  /** @throws TypeError that names the wrong option. */
+  /**
+   * Creates a connection without making any request.
+   *
+   * @throws TypeError that identifies the invalid option.
+   */
   constructor(url: string, credential?: Credential, http: HttpOptions = {}) {
     this.#http = parseHttpOptions(http);
     if (credential !== undefined && this.#http.headers?.["authorization"] !== undefined) {
@@ -79,7 +88,10 @@ export class Connection {
     this.#shared = { ...parts, streams: new StreamOpener(url, parts) };
   }
 
-  /** The deployment's time minus the local time. Only a clone {@link forAgent} learns it. */
+  /**
+   * The deployment's time minus the local time. Only a clone created by {@link forAgent} measures it; otherwise it
+   * is 0.
+   */
   get clockOffsetMs(): number {
     return this.#proofs?.offsetMs ?? 0;
   }
@@ -99,29 +111,32 @@ export class Connection {
     return clone;
   }
 
-  /** It writes nothing, unless this is a clone {@link withLog}. */
+  /** The connection's log, which discards everything unless it was set with {@link withLog}. */
   get log(): Log {
     return this.#log;
   }
 
-  /** Says that the caller is a person, who can sign out or be replaced at any moment. This holds for all clones. */
+  /**
+   * Marks the credential as a user's login, which can end or switch to another user at any moment, so tokens are no
+   * longer cached. Applies to all clones.
+   */
   treatAsLogin(): void {
     this.#shared.credential.treatAsLogin();
   }
 
-  /** How this connection sends HTTP requests. */
+  /** The settings that this connection uses for HTTP requests. */
   get http(): HttpSettings {
     return this.#http;
   }
 
-  /** How often each RPC was called. */
+  /** The number of calls made to each RPC. */
   get counters(): Counters {
     return this.#shared.counters;
   }
 
   /**
-   * Calls a unary RPC. Retries once with a new token or proof if either is refused. At a rate limit, waits as long as the
-   * deployment says and retries.
+   * Calls a unary RPC. If the token or the agent's proof is rejected, retries once with a new one. If the call is rate
+   * limited, waits for the delay that the deployment requests and retries.
    *
    * @throws {@link CallFailure}, or the signal's reason.
    */
@@ -138,7 +153,8 @@ export class Connection {
       } catch (thrown) {
         if (!(thrown instanceof CallFailure)) throw thrown;
         this.#log.debug("network call failed", { rpc: path.split("/").at(-1), reason: thrown.message });
-        // An open stream must not go on receiving for a user who has left.
+        // The user may have signed out, so recheck the open streams, which must not keep receiving on that user's
+        // behalf.
         if (this.#shared.credential.isLogin && credentialCodeOf(thrown.end) !== undefined)
           this.#shared.streams.checkAll();
         const delayMs = limitDelayOf(thrown.end);
@@ -146,53 +162,63 @@ export class Connection {
         const waitMs = backoff.next(delayMs, this.#waiter);
         if (waitMs === undefined) throw thrown;
         options.onLimit?.(limitCategoryOf(thrown.end), delayMs);
-        // `reconnectNow` must not end this wait: a new network does not lift a rate limit.
+        // Use a plain sleep, which `reconnectNow` cannot cut short, because a network change does not lift a rate
+        // limit.
         await sleep(waitMs, options.signal);
       }
     }
   }
 
-  /** Opens a stream whose request is one message. */
+  /** Opens a server stream over an HTTP response body, with `message` as its only request message. */
   open(path: string, message: Uint8Array): Stream {
     return this.#shared.streams.overBody(path, frame(message), this.#proofs, this.#log);
   }
 
-  /** Opens a stream in both directions, over a WebSocket. */
+  /** Opens a bidirectional stream over a WebSocket. */
   openDuplex(path: string): Stream {
     this.#duplex = this.#shared.streams.overSocket(path, this.#proofs, () => this.#takeEarlySocket?.());
     return this.#duplex;
   }
 
-  /** Starts the handshake for the next {@link openDuplex}, which must have the same path. The signal gives it up. */
+  /**
+   * Starts the WebSocket handshake ahead of the next {@link openDuplex} call, which must use the same path. Aborting
+   * the signal closes the socket if it has not been used yet.
+   */
   prepareDuplex(path: string, signal: AbortSignal): void {
     if (this.canDuplex) this.#takeEarlySocket = connectEarly(this.url + path, signal);
   }
 
-  /** Whether to try a WebSocket: they are not blocked, and none has just failed. */
+  /** Whether a WebSocket is worth trying: WebSockets are not known to be blocked, and none has just failed. */
   get canDuplex(): boolean {
     return !this.#shared.health.isSuspect && !this.isDuplexBlocked;
   }
 
-  /** Whether WebSockets are known to be unusable. One failure is no proof, because the network may be down. */
+  /**
+   * Whether WebSockets are known to be unusable. A single failure is not conclusive, because the network may just be
+   * down.
+   */
   get isDuplexBlocked(): boolean {
     // A WebSocket would bypass the caller's headers and `fetch`.
     if (this.#http.headers !== undefined || this.#http.fetch !== undefined) return true;
     return !hasWebSockets() || this.#shared.health.isBlocked(Date.now());
   }
 
-  /** Uses no WebSockets for a while. Call it when they open, but do not work. */
+  /** Stops using WebSockets for a while. Call it when they open but do not work. */
   avoidSockets(): void {
     this.#shared.streams.avoidSockets(this.#log);
   }
 
-  /** Call this before an attempt. It returns the pause before the next one, which {@link reconnectNow} ends. */
+  /**
+   * Returns a function that waits before a retry, and that {@link reconnectNow} cuts short. Call it before starting the
+   * attempt that may need retrying.
+   */
   nextPause(): Pause {
     return this.#shared.network.nextPause();
   }
 
   /**
-   * Runs all waiting retries now and checks that every open stream is alive. Call it when the network may have changed
-   * or the computer may have slept. It runs automatically when the browser goes online.
+   * Runs all pending retries immediately and checks that every open stream is still alive. Call it when the network may
+   * have changed or the computer may have slept. It runs automatically when the browser comes online.
    */
   reconnectNow(): void {
     this.#shared.network.changed();

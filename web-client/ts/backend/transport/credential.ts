@@ -1,26 +1,27 @@
 /**
- * A deployment can require a bearer token, and tokens expire. This gets the token from the app and renews it, and decides which
- * refusals can pass by themselves.
+ * Obtains a bearer token from the app for deployments that require one, renews it when it expires, and decides which
+ * authentication failures may be temporary.
  */
 import { describeError } from "../../rules/util/foreign_error.js";
 import { CallFailure, type End, localEnd } from "./status.js";
 
 /**
- * A bearer token, or a function that returns one. The function is called before the first call. Its token is reused
- * until a call fails with `unauthenticated`, and then the function is called again.
+ * A bearer token, or a function that returns one. The function is called before the first request. Its token is reused
+ * until a request fails with `unauthenticated`, and then the function is called again.
  *
- * A user's device calls the function before every call, because another user may have signed in. So return a cached token.
+ * On a user's device, the function is called before every request, because a different user may have signed in. It
+ * should therefore return a cached token.
  */
 export type Credential = string | (() => string | Promise<string>);
 
-/** What a request shows to say who sends it. */
+/** The credentials that identify the sender of a request. */
 export interface CallerIdentity {
   readonly token?: string | undefined;
-  /** The proof of an endpoint's agent. */
+  /** The short-lived signed token that identifies an endpoint's agent. */
   readonly proof?: string | undefined;
 }
 
-/** The headers that name a caller. */
+/** Returns the HTTP headers that carry a caller's token and proof. */
 export function identityHeaders({ token, proof }: CallerIdentity): Record<string, string> {
   return {
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
@@ -28,27 +29,36 @@ export function identityHeaders({ token, proof }: CallerIdentity): Record<string
   };
 }
 
-/** Returns a token that can be a header, and refuses anything else. The error of `fetch` would quote it, and could end up in a log. */
+/**
+ * Returns `token` if it is valid in an HTTP header, and throws otherwise. This is checked up front because the error
+ * from `fetch` would quote the token, which could then end up in a log.
+ */
 export function checkToken(token: unknown): string {
   if (typeof token !== "string") throw new TypeError(`it is ${token === null ? null : typeof token}, not a string`);
   try {
     new Headers(identityHeaders({ token }));
     return token;
   } catch {
-    // Expected: the TypeError of `Headers`.
+    // Expected: a TypeError from `Headers`.
     throw new TypeError("it is not a token: it has a line break or another character that no header can have");
   }
 }
 
-/** The deployment's fixed words for a token that is right but for its times (AUTH-014). */
+/**
+ * Matches the deployment's fixed error messages for a token that is valid except that it has expired or is not yet
+ * valid (AUTH-014).
+ */
 const UNTIMELY = /^token (has expired|is not yet valid)$/;
 
-/** Caches the latest token, so each token is checked once. Calls that are rejected at the same time share one renewal. */
+/**
+ * Obtains bearer tokens from the app and caches the latest, so that each token is validated only once. Calls that are
+ * rejected at the same time share one renewal.
+ */
 export class CredentialSource {
   readonly #credential: Credential | undefined;
   #token: Promise<string> | undefined;
   #isLogin = false;
-  /** Whether the deployment has ever served a call or a stream of this connection. */
+  /** Whether the deployment has ever accepted a call or stream on this connection. */
   #wasAccepted = false;
 
   /** @throws TypeError if `credential` has the wrong type. */
@@ -60,10 +70,11 @@ export class CredentialSource {
   }
 
   /**
-   * Returns the token, or `undefined` if there is no credential. Pass a rejected token as `refused` to renew it, unless
-   * another caller already has.
+   * Returns the bearer token, or `undefined` if there is no credential. Pass a rejected token as `refused` to renew it,
+   * unless another caller has already done so.
    *
-   * @throws {@link CallFailure} `unauthenticated`, not from the server, when the function fails or the token is malformed.
+   * @throws {@link CallFailure} with a locally generated `unauthenticated` status if the credential function fails or
+   *   the token is malformed.
    */
   async token(refused?: string): Promise<string | undefined> {
     const credential = this.#credential;
@@ -100,26 +111,30 @@ export class CredentialSource {
     return typeof this.#credential === "function";
   }
 
-  /** Whether the credential, or else the cookie, is a person's login. It can change at any moment, so no token is kept. */
+  /**
+   * Whether the credential (or the cookie, if there is no credential) is a user's login. A login can change at any
+   * moment, so its token is never cached.
+   */
   get isLogin(): boolean {
     return this.#isLogin;
   }
 
-  /** See {@link isLogin}. */
+  /** Marks the credential as a user's login and stops caching its token. See {@link isLogin}. */
   treatAsLogin(): void {
     this.#isLogin = true;
     this.#token = undefined;
   }
 
-  /** Call this when the deployment has served a call or a stream. */
+  /** Records that the deployment has accepted a call or stream. */
   accepted(): void {
     this.#wasAccepted = true;
   }
 
   /**
-   * Looks at the last end of a call or stream, and marks a refusal that may pass by itself: the credential can change, and it
-   * has worked before or is only out of date. A caller that was never served learns at once that it is not logged in.
-   * `isRegistered` says that the caller is a registered agent, which must have been served before.
+   * Inspects the final status of a call or stream, and sets `awaitsCredential` on an `unauthenticated` status that may
+   * be temporary: the credential can change, and it has either worked before or is merely outside its validity period.
+   * A caller that has never been accepted thus learns immediately that it is not logged in. Pass `isRegistered` for a
+   * registered agent, which must have been accepted before.
    */
   review(end: End, isRegistered: boolean): End {
     const canChange = this.isRenewable || (this.#isLogin && this.#credential === undefined);

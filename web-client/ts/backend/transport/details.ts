@@ -1,24 +1,26 @@
 /**
- * A status code does not say which limit or rule has refused a call, or how long to wait. This reads that from the status's typed
- * details.
+ * Reads the typed details of a gRPC status, which reveal what the status code alone does not: which limit or rule
+ * rejected a call, and how long to wait.
  */
 import { type DescMessage, ErrorInfoSchema, type MessageShape, RetryInfoSchema, StatusSchema } from "./protobuf.js";
 import type { End } from "./status.js";
 import { decode } from "./wire.js";
 
-/** Returns the detail of a message type, if there is one and it decodes. */
+/** Returns the status detail of type `schema`, or `undefined` if it is missing or malformed. */
 export function detailOf<Schema extends DescMessage>(end: End, schema: Schema): MessageShape<Schema> | undefined {
   try {
     const { details } = decode(StatusSchema, end.details);
     const detail = details.find(({ typeUrl }) => typeUrl.endsWith(`/${schema.typeName}`));
     return detail && decode(schema, detail.value);
   } catch {
-    // Expected: the error of `decode` for malformed details. The status is reported without them.
+    // Expected: `decode` throws if the details are malformed. The status is then reported without them.
     return undefined;
   }
 }
 
-/** The milliseconds that a rate limit tells the caller to wait, or `undefined` if no rate limit ended the call. */
+/**
+ * Returns the retry delay in milliseconds that a rate limit requested, or `undefined` if the call was not rate limited.
+ */
 export function limitDelayOf(end: End): number | undefined {
   if (end.code !== "resource-exhausted") return undefined;
   const delay = detailOf(end, RetryInfoSchema)?.retryDelay;
@@ -28,17 +30,20 @@ export function limitDelayOf(end: End): number | undefined {
   return isValid ? seconds * 1_000 + Math.ceil(delay.nanos / 1e6) : undefined;
 }
 
-/** The name of the limit that ended the call (RATE-040). */
+/** Returns the category of the limit that rejected the call, or `"unknown"` (RATE-040). */
 export function limitCategoryOf(end: End): string {
   return detailOf(end, ErrorInfoSchema)?.metadata.find(({ key }) => key === "category")?.value ?? "unknown";
 }
 
-/** Whether the deployment refused the agent's proof, and not the credential. */
+/**
+ * Returns whether the deployment rejected the agent's proof (its signed identity token), as opposed to the bearer
+ * credential.
+ */
 export function isProofRefused(end: End): boolean {
   return reasonOf(end) === "AGENT_PROOF_REFUSED";
 }
 
-/** Whether the deployment refused the call because the agent is a retired device. */
+/** Returns whether the deployment rejected the call because the agent is a retired device. */
 export function isDeviceRetired(end: End): boolean {
   return end.code === "permission-denied" && reasonOf(end) === "DEVICE_RETIRED";
 }

@@ -10,7 +10,7 @@ import { CODES, endOf, endOfHead } from "./status.ts";
 
 const text = (value) => Buffer.from(value);
 
-/** Feeds the pieces to a reader and returns the messages and the final status. */
+/** Feeds the chunks to a `FrameReader` and returns the messages and the final status. */
 function read(pieces) {
   const reader = new FrameReader();
   const arrivals = pieces.flatMap((piece) => reader.push(new Uint8Array(piece)));

@@ -1,31 +1,34 @@
 /**
- * A browser has no native gRPC, so calls use gRPC-Web, which puts the messages and the final status into the body as frames. This writes
- * and reads them: a flag byte, a four-byte big-endian length, and the payload. Invalid input ends the response with an error status; it
- * never throws.
+ * Encodes and decodes gRPC-Web frames. Browsers have no native gRPC, so calls use gRPC-Web, which puts the messages and
+ * the final status into the body as frames: a flag byte, a four-byte big-endian length and the payload. The reader
+ * never throws; invalid input ends the response with an error status.
  */
 import { type End, endOf, localEnd } from "./status.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
-/** The longest message that is read: the most the backend can be configured to send (API-282). */
+/** The maximum accepted message size, which is the most that the backend can be configured to send (API-282). */
 export const MESSAGE_BYTES_MAX = 25 * 1024 * 1024;
-/** The longest trailers that are read. */
+/** The maximum accepted size of a trailer frame or head frame. */
 const TRAILERS_BYTES_MAX = 64 * 1024;
 const HEADER_BYTES = 5;
-/** The flag of a message. */
+/** The flag byte of a message frame. */
 export const MESSAGE = 0;
-/** The flag of trailers. */
+/** The flag byte of a trailer frame. */
 export const TRAILERS = 0x80;
 /**
- * The flag of a head frame, our addition to gRPC-Web. It carries a call's headers on a WebSocket, or where HTTP headers would cost a CORS
- * preflight (docs/decisions/0012).
+ * The flag byte of a head frame, our extension to gRPC-Web. A head frame carries a call's headers on a WebSocket, or
+ * where real HTTP headers would trigger a CORS preflight (docs/decisions/0012).
  */
 const HEAD = 0x40;
-/** The content type of a body of frames. */
+/** The content type of a gRPC-Web body. */
 export const GRPC_WEB = "application/grpc-web+proto";
-/** The header with the id of the backend's order of messages. A restore of the backend changes that id. */
+/**
+ * The header that carries the Router instance, which identifies the backend's current message ordering and changes when
+ * the backend is restored.
+ */
 export const ROUTER_INSTANCE = "conclave-router-instance";
 
-/** Headers by their names in lower case. */
+/** Header values, keyed by lowercase name. */
 export type Fields = Readonly<Record<string, string>>;
 
 /** The next item of a response: a message or the final status. */
@@ -40,7 +43,7 @@ export function frame(payload: Uint8Array, flag = MESSAGE): Bytes {
   return bytes;
 }
 
-/** Puts a head frame before a body. */
+/** Prefixes `body` with a head frame, which carries `fields` in place of HTTP headers. */
 export function withHead(fields: Fields, body: Uint8Array = new Uint8Array()): Bytes {
   const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
   const head = frame(new TextEncoder().encode(lines.join("")), HEAD);
@@ -50,7 +53,10 @@ export function withHead(fields: Fields, body: Uint8Array = new Uint8Array()): B
   return bytes;
 }
 
-/** Splits bytes into their head frame and the body after it. Returns `undefined` if they start with no valid head frame. */
+/**
+ * Splits bytes into the headers in their leading head frame and the body that follows it. Returns `undefined` if they
+ * do not start with a valid head frame.
+ */
 export function splitHead(bytes: Bytes): [Headers, Bytes] | undefined {
   if (bytes[0] !== HEAD || bytes.length < HEADER_BYTES) return undefined;
   const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
@@ -58,24 +64,27 @@ export function splitHead(bytes: Bytes): [Headers, Bytes] | undefined {
   try {
     return [new Headers([...parseLines(bytes.subarray(HEADER_BYTES, end))]), bytes.subarray(end)];
   } catch {
-    // Expected: the TypeError of `Headers` for a malformed name or value.
+    // Expected: a TypeError from `Headers` for a malformed name or value.
     return undefined;
   }
 }
 
-/** Reads frames from a body that arrives in pieces. The result does not depend on how the body is split. */
+/**
+ * Parses gRPC-Web frames from a body that arrives in chunks. The result does not depend on where the chunk boundaries
+ * fall.
+ */
 export class FrameReader {
-  /** Buffered pieces that are not part of a complete frame yet. */
+  /** Buffered chunks that do not form a complete frame yet. */
   #pieces: Uint8Array[] = [];
   #bytes = 0;
   #end: End | undefined;
 
-  /** Whether no partial frame is buffered. */
+  /** Whether the input so far ends on a frame boundary, with no partial frame buffered. */
   get isAtBoundary(): boolean {
     return this.#bytes === 0;
   }
 
-  /** Adds a piece and returns the frames that it completes. Ignores all input after the final status. */
+  /** Adds a chunk and returns the frames that it completes. Ignores all input after the final status. */
   push(piece: Uint8Array): ResponseItem[] {
     if (this.#end !== undefined) return [];
     if (piece.length > 0) {
@@ -117,7 +126,9 @@ export class FrameReader {
     return end;
   }
 
-  /** Returns bytes that start with the next frame's header, which must be buffered. */
+  /**
+   * Returns bytes that start with the next frame's header, without consuming them. The header must already be buffered.
+   */
   #peek(): Uint8Array {
     const [first] = this.#pieces;
     if (first !== undefined && first.length >= HEADER_BYTES) return first;
@@ -160,13 +171,13 @@ function judge(flag: number, length: number): End | undefined {
   return localEnd("internal", isCompressed ? "the response is compressed" : `the response has a frame of flag ${flag}`);
 }
 
-/** Parses the payload of a head frame or a trailer frame. */
+/** Parses the `name:value` lines in the payload of a head frame or a trailer frame. */
 function parseLines(payload: Uint8Array): Map<string, string> {
   const trailers = new Map<string, string>();
   for (const line of new TextDecoder().decode(payload).split("\n")) {
     const colon = line.indexOf(":");
     const name = line.slice(0, Math.max(colon, 0)).trim().toLowerCase();
-    // Skip an invalid name instead of cleaning it, which could turn it into `grpc-status`.
+    // Skip an invalid name instead of sanitising it, which could turn it into `grpc-status`.
     if (/^[!-~]+$/.test(name) && !trailers.has(name)) trailers.set(name, line.slice(colon + 1).trim());
   }
   return trailers;

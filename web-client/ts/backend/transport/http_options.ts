@@ -1,10 +1,14 @@
-/** A login or a proxy in front of the deployment may want cookies or headers of its own. These options send them, and this checks them. */
+/**
+ * Defines and validates the options for sending extra cookies or headers, which a login or proxy in front of the
+ * deployment may require.
+ */
 import { isPromise } from "../../rules/util/kinds.js";
 
 /**
- * How HTTP requests are sent.
+ * Options that control how HTTP requests are sent.
  *
- * A WebSocket can use neither `headers` nor `fetch`. With either option, subscriptions read streaming responses instead.
+ * A WebSocket can use neither `headers` nor `fetch`, so if either is set, subscriptions use streaming HTTP responses
+ * instead.
  *
  * @example
  * ```ts
@@ -13,27 +17,33 @@ import { isPromise } from "../../rules/util/kinds.js";
  */
 export interface HttpOptions {
   /**
-   * When a browser sends cookies, as in `fetch`. The default is `"same-origin"`. For `"include"`, the proxy must allow the page's
-   * origin and credentials in its CORS headers. A bearer token for the deployment itself goes in `credential`.
+   * Controls when the browser sends cookies, as in `fetch`. Defaults to `"same-origin"`. For `"include"`, the proxy
+   * must allow the page's origin and credentials in its CORS headers. A bearer token for the deployment itself goes in
+   * `credential`.
    */
   readonly credentials?: "omit" | "same-origin" | "include" | undefined;
-  /** Headers to add to every request. Redirects are then not followed, so the headers reach no other server. */
+  /**
+   * Headers to add to every request. If set, redirects are not followed, so the headers cannot leak to another server.
+   */
   readonly headers?: Readonly<Record<string, string>> | Headers | undefined;
-  /** Sends every request in place of the global `fetch`, for example to add a header that changes. Not allowed with `worker`. */
+  /**
+   * A replacement for the global `fetch`, used for every request, for example to add a header whose value changes.
+   * Cannot be combined with `worker`.
+   */
   readonly fetch?: ((url: string, init: RequestInit) => Promise<Response>) | undefined;
 }
 
-/** Checked {@link HttpOptions}. Without `fetch` they can be posted to a worker. */
+/** Validated {@link HttpOptions}. They can be posted to a worker unless `fetch` is set. */
 export interface HttpSettings extends HttpOptions {
   readonly credentials: NonNullable<HttpOptions["credentials"]>;
-  /** Names are in lower case. Never empty. */
+  /** The extra headers, with lowercase names. `undefined` rather than empty if there are none. */
   readonly headers: Readonly<Record<string, string>> | undefined;
 }
 
 /**
- * Checks and copies the options.
+ * Validates and copies the HTTP options.
  *
- * @throws TypeError that names the wrong option.
+ * @throws TypeError that identifies the invalid option.
  */
 export function parseHttpOptions({ credentials = "same-origin", headers, fetch }: HttpOptions): HttpSettings {
   if (!["omit", "same-origin", "include"].includes(credentials)) {
@@ -46,7 +56,7 @@ export function parseHttpOptions({ credentials = "same-origin", headers, fetch }
 }
 
 function parseHeaders(headers: HeadersInit): HttpSettings["headers"] {
-  // `Headers` would read a function or a promise as no headers at all.
+  // `Headers` would silently treat a function or a promise as an empty set of headers.
   if (typeof headers !== "object" || isPromise(headers)) {
     throw new TypeError(
       "`headers` must be an object of names and values; set headers that change in a `fetch` of your own",
@@ -56,7 +66,7 @@ function parseHeaders(headers: HeadersInit): HttpSettings["headers"] {
     const entries = [...new Headers(headers)];
     return entries.length === 0 ? undefined : Object.fromEntries(entries);
   } catch {
-    // Expected: the TypeError of `Headers`. It quotes the value, which may be a secret.
+    // Expected: a TypeError from `Headers`. It is replaced because it quotes the value, which may be a secret.
     throw new TypeError("`headers` has a name or a value that HTTP does not allow");
   }
 }

@@ -1,53 +1,63 @@
 /**
- * From another origin, a call with its own HTTP headers costs a CORS preflight, which is one more round trip. So this sends a call with
- * `fetch`, and there puts the headers at the start of the body, in a *head frame*. If a proxy refuses that, it sends real headers
- * (docs/decisions/0012).
+ * Sends calls with `fetch`. A cross-origin request with custom HTTP headers needs a CORS preflight, which costs an
+ * extra round trip, so such calls carry their headers in a *head frame* at the start of the body instead. If a proxy
+ * rejects that, the sender falls back to real headers (docs/decisions/0012).
  */
 import { type Fields, GRPC_WEB, withHead } from "./frames.js";
 import type { HttpSettings } from "./http_options.js";
 import { untimedFetch } from "./untimed_fetch.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
-/** Browsers send this type without a preflight, if the request has no other header. */
+/**
+ * The content type of a request whose headers are in its body, as a head frame. Browsers send it without a CORS
+ * preflight, provided that the request has no custom headers.
+ */
 const WITH_HEAD_FRAME = "text/plain; format=grpc-web";
-/** For a longer body, the risk of sending it twice outweighs a preflight. */
+/**
+ * The largest body that is sent with a head frame instead of HTTP headers. Above this size, the risk of having to
+ * resend the body outweighs the cost of a CORS preflight.
+ */
 const FRAMED_BYTES_MAX = 1024 * 1024;
-/** How long to use HTTP headers after a head frame was refused. */
+/** How long to fall back to real HTTP headers after a request with a head frame was rejected. */
 const REFUSED_MS = 10 * 60_000;
 
-/** Sends the requests to one deployment. */
+/** Sends HTTP requests to one deployment, avoiding CORS preflights where possible. */
 export class HttpSender {
   readonly #url: string;
   readonly #http: HttpSettings;
-  /** The time from which head frames are sent. */
+  /**
+   * The earliest time at which headers may be sent in a head frame instead of as HTTP headers, or `Infinity` for never.
+   */
   #framesFrom: number;
-  /** Whether the last head frame got through. */
+  /** Whether the last request sent with a head frame succeeded. */
   #hasWorked = false;
 
   constructor(url: string, http: HttpSettings) {
     this.#url = url;
     this.#http = http;
-    // Only pages and their workers have an origin. The options are for proxies, which may need to read the headers.
+    // `origin` is defined only in pages and their workers. Custom HTTP options suggest a proxy, which may need to read
+    // the real headers.
     const isCrossOrigin = typeof origin === "string" && !`${url}/`.startsWith(`${origin}/`);
     const isBehindProxy = (http.headers ?? http.fetch) !== undefined || http.credentials === "include";
     this.#framesFrom = isCrossOrigin && !isBehindProxy ? 0 : Infinity;
   }
 
-  /** The values of the caller's headers. No error may show them. */
+  /** The values of the app's custom headers, which must never appear in an error message. */
   get secrets(): readonly string[] {
     return Object.values(this.#http.headers ?? {});
   }
 
-  /** Posts a framed message. `fields` are the call's headers. */
+  /** Sends a framed message in a POST request. `fields` are the call's headers. */
   async send(path: string, fields: Fields, body: Bytes, signal: AbortSignal): Promise<Response> {
-    // Browsers refuse a `fetch` that is called as a method of another object.
+    // Destructure `fetch`, because browsers throw if it is called as a method of another object.
     const { fetch: send = untimedFetch, credentials, headers: own } = this.#http;
     const redirect = own === undefined ? "follow" : "manual";
     const post = (headers: Fields, bytes: Bytes) =>
       send(this.#url + path, { method: "POST", headers, body: bytes, credentials, redirect, signal });
     const isFramed = Date.now() >= this.#framesFrom && body.length <= FRAMED_BYTES_MAX;
     if (isFramed) {
-      // A proxy may answer 415 or 401. Its refusal may also lack CORS headers, and then looks like a lost connection.
+      // A proxy may reject a head frame with 415 or 401. If that response lacks CORS headers, it looks like a lost
+      // connection.
       const response = await post({ "content-type": WITH_HEAD_FRAME }, withHead(fields, body)).catch(
         (thrown: unknown) => {
           if (this.#hasWorked) throw thrown;

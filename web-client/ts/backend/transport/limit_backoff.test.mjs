@@ -1,10 +1,10 @@
-// Tests which calls wait at a rate limit, and for how long.
+// Tests which calls wait when rate limited, and for how long.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LimitBackoff } from "./limit_backoff.ts";
 
-/** The waits of a call that is refused 20 times. */
+/** Returns the delays for which a call waits when it is rate limited 20 times in a row. */
 function waitsOf(waiter, delayMs) {
   const backoff = new LimitBackoff();
   return Array.from({ length: 20 }, () => backoff.next(delayMs, waiter)).filter((waitMs) => waitMs !== undefined);

@@ -1,29 +1,38 @@
-/** A rate limit refuses a call, and names a delay. This decides for one call whether it waits and tries again, and for how long. */
+/**
+ * Decides whether a rate-limited call should wait and retry, and for how long, given the delay that the deployment
+ * requested.
+ */
 import { delayAfter } from "./retry.js";
 
-/** How often a call waits before it fails. */
+/**
+ * The maximum number of times that a rate-limited call waits before failing. Calls from a running endpoint are exempt.
+ */
 const WAITS_MAX = 10;
-/** The longest delay that an endpoint waits out before it is registered. */
+/** The longest rate limit delay that an endpoint waits out while its agent is not yet registered. */
 const JOINING_DELAY_MS_MAX = 10_000;
 
-/** Who makes the call. */
+/** The kind of caller, which determines how long a rate-limited call keeps retrying. */
 export type Waiter =
   /** A caller without an agent, such as a `Backend`. */
   | "app"
-  /** An endpoint whose agent is not registered yet. Somebody is waiting for `Endpoint.open`. */
+  /** An endpoint whose agent is not registered yet, so the app is still waiting for `Endpoint.open`. */
   | "joining"
-  /** A running endpoint. It would only send the same call again, so its calls wait until it closes. */
+  /** A running endpoint. It would only resend a failed call, so its calls keep waiting until it closes. */
   | "running";
 
 export class LimitBackoff {
   #waits = 0;
 
-  /** Takes the delay that the limit names. Returns the milliseconds to wait, or `undefined` if the call should fail. */
+  /**
+   * Returns how many milliseconds to wait before retrying, given the delay that the rate limit requested, or
+   * `undefined` if the call should fail.
+   */
   next(delayMs: number, waiter: Waiter): number | undefined {
     if (waiter !== "running" && this.#waits >= WAITS_MAX) return undefined;
     if (waiter === "joining" && delayMs > JOINING_DELAY_MS_MAX) return undefined;
     this.#waits += 1;
-    // Calls that were refused together get the same delay, but there will be room for only one. The back-off spreads them.
+    // Calls that were rejected together are given the same delay, after which there is capacity for only one of them.
+    // Adding a backoff spreads them out.
     return delayMs + delayAfter(this.#waits);
   }
 }

@@ -1,26 +1,35 @@
 /**
- * When the network comes back, a retry should not wait for the rest of its back-off, and an open stream may be dead. This tells both
- * that the network may have changed. Start at `changed`.
+ * Notifies pending retries and open streams that the network may have changed. When connectivity returns, a retry
+ * should not wait out the rest of its backoff, and an open stream may be dead. Start at `changed`.
  */
 import { linkedController } from "../../rules/util/abort.js";
 import { sleep } from "../../time/timer.js";
 import { FIRST_DELAY_MS } from "./retry.js";
 
-/** Waits at most `delayMs` before a retry, or until the signal aborts. First it tells `onStart` how long it will wait. */
+/**
+ * A function that waits up to `delayMs` before a retry, or until the signal aborts. It first calls `onStart` with the
+ * actual length of the wait.
+ */
 export type Pause = (delayMs: number, signal?: AbortSignal, onStart?: (lengthMs: number) => void) => Promise<void>;
 
 export class NetworkWatch {
   readonly #listeners = new Set<() => void>();
-  /** Each change makes a new object, so that two changes in one millisecond differ. */
+  /**
+   * The most recent network change. Each change creates a new object, so that two changes in the same millisecond can
+   * be told apart.
+   */
   #lastChange = { atMs: -Infinity };
 
-  /** Ends all pauses and calls all listeners. It runs by itself when the browser goes online. */
+  /**
+   * Signals a network change: ends all retry pauses and calls all listeners. Runs automatically when the browser comes
+   * online.
+   */
   readonly changed = (): void => {
     this.#lastChange = { atMs: Date.now() };
     for (const listener of [...this.#listeners]) listener();
   };
 
-  /** Calls `listener` at each change, until the returned function is called. */
+  /** Calls `listener` on each network change, until the returned function is called. */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
     this.#followBrowser();
@@ -31,11 +40,12 @@ export class NetworkWatch {
   }
 
   /**
-   * Call this before an attempt. It returns the pause before the next one, which a change ends. That holds
-   * during the attempt too: it may still fail because of the old network.
+   * Returns a function that waits before a retry, and that a network change cuts short. Call it before starting the
+   * attempt: a change during the attempt then skips the wait too, because the attempt may have failed on the old
+   * network.
    *
-   * A browser can fire `online` before its network works. So the back-off then begins again: no pause is longer than the
-   * time since then.
+   * A browser can fire `online` before its network works, so the backoff restarts after a change: each wait is capped
+   * at the time elapsed since the change.
    */
   nextPause(): Pause {
     const lastChange = this.#lastChange;
@@ -43,7 +53,7 @@ export class NetworkWatch {
       if (lastChange !== this.#lastChange) return onStart?.(0);
       const longestMs = Math.max(FIRST_DELAY_MS, Math.abs(Date.now() - lastChange.atMs));
       const lengthMs = Math.min(delayMs, longestMs);
-      // Begin first, so that a change from inside `onStart` ends this pause too.
+      // Start the pause before calling `onStart`, so that a change signalled from inside `onStart` also ends it.
       const paused = this.#pause(lengthMs, signal);
       onStart?.(lengthMs);
       await paused;
@@ -58,9 +68,11 @@ export class NetworkWatch {
     stopListening();
   }
 
-  /** Listens for `online` only while somebody needs it, so that an idle connection can be garbage-collected. */
+  /**
+   * Listens for the `online` event only while there are listeners, so that an idle connection can be garbage-collected.
+   */
   #followBrowser(): void {
-    // workerd never sends the event, and a listener would keep the memory of a Durable Object that was reset.
+    // workerd never fires the event, and a listener would retain the memory of a Durable Object that has been reset.
     if (typeof globalThis.addEventListener !== "function" || "WebSocketPair" in globalThis) return;
     if (this.#listeners.size > 0) globalThis.addEventListener("online", this.changed);
     else globalThis.removeEventListener("online", this.changed);

@@ -1,4 +1,4 @@
-// Checks that the committed wire types are those of the .proto files.
+// Checks that the committed wire types match the .proto files.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

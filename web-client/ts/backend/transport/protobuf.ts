@@ -1,6 +1,7 @@
 /**
- * The package must load without a bundler, so the build copies `@bufbuild/protobuf` and `generated/` into this one module
- * (`tools/bundle_libraries.mjs`). Import them only from here. Each value that is listed adds to every app's download.
+ * Re-exports the protobuf runtime and the generated types. The package must load without a bundler, so the build
+ * inlines `@bufbuild/protobuf` and `generated/` into this module (`tools/bundle_libraries.mjs`). Import them only from
+ * here. Every value exported here adds to each app's download size.
  */
 export type { DescField, DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 export { create, fromBinary, ScalarType, toBinary } from "@bufbuild/protobuf";

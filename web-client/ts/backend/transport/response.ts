@@ -1,6 +1,6 @@
 /**
- * A request travels on an open WebSocket if it can, and otherwise with `fetch`. This hides the difference: it sends one gRPC-Web request,
- * and yields the response's messages and then its status.
+ * Sends one gRPC-Web request and yields the response's messages, followed by its status. The request travels over an
+ * open WebSocket if possible and over `fetch` otherwise, and callers see no difference.
  */
 import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -10,12 +10,15 @@ import type { HttpSender } from "./http_sender.js";
 import type { SocketCalls } from "./socket_calls.js";
 import { CallFailure, type End, endOfHead, localEnd } from "./status.js";
 
-/** The header that restricts a publish to one *Router instance*: the id of the backend's order of messages, which a restore changes. */
+/**
+ * The header that restricts a publish to one Router instance, which identifies the backend's current message ordering
+ * and changes when the backend is restored.
+ */
 const EXPECTED_ROUTER_INSTANCE = "conclave-expected-router-instance";
 
 export interface RequestOptions extends CallerIdentity {
   readonly http: HttpSender;
-  /** Carries the call if it can. */
+  /** An open WebSocket to send the call on, if possible, instead of using HTTP. */
   readonly socket?: SocketCalls | undefined;
   /** Receives the deployment's time, in seconds since the Unix epoch. */
   readonly onTime?: ((seconds: number) => void) | undefined;
@@ -28,14 +31,17 @@ export interface RequestOptions extends CallerIdentity {
 /** A response whose headers have arrived. */
 export interface ResponseStream {
   readonly routerInstance: string | undefined;
-  /** The messages, then the end. The body is read to its end, so that its connection is used again. */
+  /**
+   * The response's messages, followed by its final status. The body is always read to the end, so that the HTTP
+   * connection can be reused.
+   */
   readonly arrivals: AsyncGenerator<ResponseItem, undefined>;
 }
 
 /**
- * Sends one framed message.
+ * Sends one framed message, and resolves when the response headers arrive.
  *
- * @throws {@link CallFailure} when no response begins; the outcome of the call is then unknown.
+ * @throws {@link CallFailure} if no response arrives, in which case the outcome of the call is unknown.
  */
 export async function request(
   path: string,
@@ -52,7 +58,7 @@ export async function request(
   };
   try {
     const answer = socket && (await abortable(socket.call(path, fields, body), signal));
-    // The caller's own `fetch` may ignore the signal.
+    // Use `abortable`, because a custom `fetch` may ignore the signal.
     const response = answer ?? (await abortable(http.send(path, fields, body, signal), signal));
     const now = Number(response.headers.get("conclave-now"));
     if (now > 0) onTime?.(now);
@@ -63,13 +69,16 @@ export async function request(
   }
 }
 
-/** Safari cannot iterate over a body. */
+/** Yields the chunks of a response body. Uses a reader because Safari does not support async iteration over a body. */
 async function* piecesOf(response: Response): AsyncGenerator<Uint8Array> {
   const body = response.body?.getReader();
   for (let piece = await body?.read(); piece?.done === false; piece = await body?.read()) yield piece.value;
 }
 
-/** `end` is the status that the response's head gave, if it gave one. */
+/**
+ * Parses a response body and yields its messages, followed by the final status. If the response headers already
+ * determined a status, pass it as `end`, and the body is drained without being parsed.
+ */
 async function* read(
   end: End | undefined,
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,

@@ -1,9 +1,11 @@
 /**
- * `fetch` cannot stream in both directions in a browser, so this runs a stream over a WebSocket (docs/decisions/0012). Every message is one
- * binary frame, and the server's last message is a trailer frame. Start at `carryBySocket`.
+ * Runs a stream over a WebSocket, because `fetch` cannot stream in both directions in a browser (docs/decisions/0012).
+ * Every WebSocket message is one binary frame, and the server's last message is a trailer frame. Start at
+ * `carryBySocket`.
  *
- * An endpoint's socket also carries unary calls; see `socket_calls.ts`. Each side then begins with a *head frame*, which holds headers. The
- * client's has the token and the agent's proof, and the server's is called the *greeting*.
+ * An endpoint's socket also carries unary calls; see `socket_calls.ts`. In that case each side starts with a *head
+ * frame*, which holds headers. The client's head frame contains the token and the agent's proof, and the server's is
+ * called the *greeting*.
  */
 import { toBase64url } from "../../rules/util/base64url.js";
 import { isArrayBuffer } from "../../rules/util/kinds.js";
@@ -13,32 +15,39 @@ import { SocketCalls } from "./socket_calls.js";
 import { type Code, CODES, describe, type End, localEnd } from "./status.js";
 import { type Carrier, REOPEN } from "./stream.js";
 
-/** How long a WebSocket may take to open and to bring its first frame, in milliseconds. */
+/** The timeout for a WebSocket to open and deliver its first frame. */
 const START_MS = 10_000;
-/** A close code is this number plus the gRPC status code. */
+/** The offset added to a gRPC status code to form a WebSocket close code. */
 const CLOSE_CODE_BASE = 4000;
 /** The subprotocol prefix that carries the token, because a page cannot set WebSocket headers. */
 const TOKEN_SUBPROTOCOL = "conclave.bearer.";
-/** The same for the proof of an agent. */
+/** The subprotocol prefix that carries the agent's proof, because a page cannot set WebSocket headers. */
 const PROOF_SUBPROTOCOL = "conclave.agent.";
-/** A subprotocol for the server to choose, so that it echoes neither of them. */
+/**
+ * A neutral subprotocol for the server to select, so that it does not have to echo the one that contains the token or
+ * the proof.
+ */
 const SUBPROTOCOL = "grpc-web";
 /**
- * The subprotocol of a socket that starts with a head frame. The deployment prefers it. It is offered first, because some proxies
- * tell the client that the first was chosen, whatever the server said.
+ * The subprotocol for a socket that starts with a head frame and can also carry unary calls. The deployment prefers it.
+ * It is offered first, because some proxies tell the client that the first subprotocol was selected regardless of the
+ * server's choice.
  */
 const CALLS_SUBPROTOCOL = "conclave.calls";
-/** On such a socket, a longer message must wait until the server has admitted the caller. */
+/** The largest message that may be sent on a `CALLS_SUBPROTOCOL` socket before the server has admitted the caller. */
 const EARLY_BYTES_MAX = 16 * 1024;
 
-/** The statuses that are about the caller or the deployment. Any other status at the start may be the fault of the way there. */
+/**
+ * The statuses that concern the caller or the deployment, and so show that the WebSocket itself works. Any other status
+ * in the first frame may be the fault of an intermediary.
+ */
 const UNDERSTOOD: readonly Code[] = ["unauthenticated", "permission-denied", "resource-exhausted", "unavailable"];
 
 const connect = (url: string, protocols: string[]) => new WebSocket(url.replace(/^http/, "ws"), protocols);
 
 /**
- * Whether this runtime has a WebSocket that works. Under a test runner with jsdom, Node's WebSocket makes its events from jsdom's
- * global class, and then refuses them with an exception that nobody can catch.
+ * Returns whether this runtime has a working `WebSocket`. Under a test runner with jsdom, Node's `WebSocket` creates
+ * its events from jsdom's global `Event` class, and then rejects them with an uncatchable exception.
  */
 export function hasWebSockets(): boolean {
   if (typeof WebSocket !== "function") return false;
@@ -46,25 +55,27 @@ export function hasWebSockets(): boolean {
     process?: { getBuiltinModule?(name: "node:perf_hooks"): { performance: Partial<EventTarget> } };
   };
   try {
-    // Any target of Node's own will do.
+    // Test whether Node accepts the global `Event` class. Any of Node's built-in event targets will do.
     process?.getBuiltinModule?.("node:perf_hooks").performance.dispatchEvent?.(new Event("conclave"));
     return true;
   } catch {
-    // Expected: a TypeError, if `Event` is not Node's. A window of Electron has Node too, but the browser's WebSocket.
+    // Expected: a TypeError if `Event` is not Node's class. An Electron window also has Node, but uses the browser's
+    // native `WebSocket`, which works.
     return String(WebSocket).includes("[native code]");
   }
 }
 
 /**
- * Connects before the token and the proof are known, to save time. Returns a function that returns the socket once, if it is still
- * usable. A socket that nobody takes is closed after a while, or when the signal aborts.
+ * Starts connecting a WebSocket before the token and the agent's proof are known, to save time. Returns a function that
+ * hands over the socket once, if it is still usable. An unclaimed socket is closed after `START_MS`, or when the signal
+ * aborts.
  */
 export function connectEarly(url: string, signal: AbortSignal): () => WebSocket | undefined {
   let socket: WebSocket | undefined;
   try {
     socket = connect(url, [CALLS_SUBPROTOCOL, SUBPROTOCOL]);
   } catch {
-    // Expected: a SecurityError, which the stream's own attempt reports.
+    // Expected: a SecurityError, which is reported later when the stream itself tries to connect.
   }
   const take = () => {
     const taken = socket;
@@ -84,17 +95,18 @@ export function connectEarly(url: string, signal: AbortSignal): () => WebSocket 
 }
 
 type Phase =
-  /** The handshake is not complete. Messages wait. */
+  /** The handshake is not complete yet, so outgoing messages are queued. */
   | "connecting"
-  /** The handshake is complete, but a proxy may have made it: the deployment has sent nothing yet. */
+  /** The handshake is complete, but possibly only with a proxy, because the deployment has not sent anything yet. */
   | "open"
   /** The deployment has sent a valid frame. */
   | "working"
   | "closed";
 
 /**
- * Opens a WebSocket at `url`. Calls `onVerdict` with true if the first frame shows that both sides understand each other, and
- * with false after anything else. Such a failure never counts as the deployment's answer. `early` is a socket from {@link connectEarly}.
+ * Opens a stream over a WebSocket at `url`. Calls `onVerdict` with `true` if the first frame shows that the socket
+ * works, and with `false` on any other outcome. Such a failure is never treated as a response from the deployment.
+ * `early` is a socket from {@link connectEarly} to use instead of a new one.
  */
 export function carryBySocket(
   url: string,
@@ -151,7 +163,7 @@ export function carryBySocket(
     if (phase !== "connecting") return;
     phase = "open";
     if (socket.protocol === CALLS_SUBPROTOCOL) socket.send(withHead(identityHeaders({ token, proof })));
-    // This deployment needs the proof in the handshake.
+    // This deployment needs the proof in the handshake, which the early socket did not send, so reconnect.
     else if (early !== undefined) return end(REOPEN);
     flush();
   };
@@ -178,7 +190,8 @@ export function carryBySocket(
     else sink(arrival);
   });
   socket.addEventListener("close", ({ code }) => {
-    // Proxies use these close codes too. The deployment sends at least one frame before it closes.
+    // Trust the close code only after a frame has arrived: proxies use the same codes, and the deployment always sends
+    // at least one frame before closing.
     const serverCode = phase === "working" ? CODES[code - CLOSE_CODE_BASE] : undefined;
     if (phase === "connecting" || phase === "open") onVerdict(false);
     if (serverCode === undefined) end(localEnd("unavailable", `the connection was lost (close code ${code})`));
@@ -203,7 +216,10 @@ function singleFrame(bytes: Uint8Array): ResponseItem {
   return isOne ? arrival : { end: localEnd("internal", "a WebSocket message is not one frame") };
 }
 
-/** Judges a socket's first frame, if that is not a greeting. Returns `undefined` if the socket works. */
+/**
+ * Checks a socket's first frame, unless it was the server's greeting (a head frame). Returns the status to fail with,
+ * or `undefined` if the socket works.
+ */
 function problemAtStart(arrival: ResponseItem, expectsGreeting: boolean): End | undefined {
   if ("message" in arrival)
     return expectsGreeting ? localEnd("internal", "the server did not choose the WebSocket's subprotocol") : undefined;

@@ -1,40 +1,60 @@
 /**
- * An idle HTTP connection is closed after a few minutes, and a new one costs two round trips. So this sends unary calls on an
- * endpoint's open WebSocket (docs/decisions/0012). `crates/grpc-web/src/socket_calls.rs` has the server's side of the limits.
+ * Sends unary calls over an endpoint's open WebSocket, because an idle HTTP connection is closed after a few minutes
+ * and a new one costs two round trips (docs/decisions/0012). The server's side of the limits is in
+ * `crates/grpc-web/src/socket_calls.rs`.
  */
 import { type Fields, GRPC_WEB, ROUTER_INSTANCE, splitHead, withHead } from "./frames.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
-/** The RPCs that may use the socket. Both are safe to repeat over HTTP. */
+/** Matches the RPCs that may be sent over the socket. Both are safe to retry over HTTP. */
 const CARRIED = /(PublishService\/Publish|RegistryService\/Lookup)$/;
 const RUNNING_MAX = 8;
 const CALL_BYTES_MAX = 128 * 1024;
-/** A socket may be dead without having closed. After this long without an answer, its calls move to HTTP. */
+/**
+ * How long to wait for a response on the socket before falling back to HTTP. A socket can be dead without having
+ * closed.
+ */
 const ANSWER_MS = 5_000;
-/** A socket that takes no more calls is replaced after this long without a call. Replacing it interrupts delivery. */
+/**
+ * How long to wait after the last call before replacing a socket that no longer accepts calls. The replacement is
+ * deferred because it interrupts delivery.
+ */
 const REPLACE_AFTER_MS = 10_000;
-/** The number of the gRPC status UNAVAILABLE. */
+/** The numeric code of the gRPC status UNAVAILABLE. */
 const UNAVAILABLE = "14";
 
-/** An answer that arrived whole. A `Response` would put its bytes into a stream, only to have them read out again. */
+/**
+ * A complete response received over the WebSocket. It is not a `Response`, which would needlessly wrap the bytes in a
+ * stream.
+ */
 export interface SocketAnswer {
   readonly status: 200;
   readonly headers: Headers;
   readonly pieces: readonly Uint8Array[];
 }
 
-/** The calls of one socket. */
+/** Multiplexes unary calls over one WebSocket. */
 export class SocketCalls {
-  /** The id of the backend's order of messages, which a restore changes. The server names it in its first message, the *greeting*. */
+  /**
+   * The Router instance reported in the server's first message (the *greeting*). It identifies the backend's current
+   * message ordering, and changes when the backend is restored.
+   */
   routerInstance: string | undefined;
   readonly #send: (message: Bytes) => void;
   /** Ends the socket's stream, so that its reader opens a new socket. */
   readonly #replace: () => void;
-  /** An aborted call stays here until its answer, because the server still counts it. */
+  /**
+   * The callbacks that complete the calls in flight, keyed by call id. An aborted call stays here until its response
+   * arrives, because the server still counts it against its limit.
+   */
   readonly #running = new Map<string, (answer?: SocketAnswer) => void>();
   /**
-   * `off`: the server has not offered calls, or the socket is closed. `open`: it takes calls. `spent`: the server said stop or an answer
-   * was late, so calls use HTTP until the socket is replaced.
+   * Whether the socket can carry calls.
+   *
+   * - `off`: the server has not offered to accept calls, or the socket is closed.
+   * - `open`: the socket accepts calls.
+   * - `spent`: the server asked the client to stop, or a response timed out, so calls use HTTP until the socket is
+   *   replaced.
    */
   #state: "off" | "open" | "spent" = "off";
   #lastId = 0;
@@ -45,7 +65,10 @@ export class SocketCalls {
     this.#replace = replace;
   }
 
-  /** Sends a framed message. Resolves with `undefined` if the call must be made over HTTP; it may have run already. */
+  /**
+   * Sends a unary call over the socket. Resolves with `undefined` if the call must be made over HTTP instead, in which
+   * case the server may already have executed it.
+   */
   async call(path: string, fields: Fields, body: Uint8Array): Promise<SocketAnswer | undefined> {
     if (this.#state === "spent") this.#retire();
     if (this.#state !== "open" || this.#running.size === RUNNING_MAX || !CARRIED.test(path)) return undefined;
@@ -67,7 +90,10 @@ export class SocketCalls {
     });
   }
 
-  /** Takes the server's greeting or an answer. Returns `false` for any other message. */
+  /**
+   * Handles an incoming WebSocket message if it is the server's greeting or the response to a call. Returns `false` for
+   * any other message.
+   */
   receive(message: Bytes): boolean {
     const [headers, body] = splitHead(message) ?? [];
     if (headers === undefined || body === undefined) return false;
@@ -80,14 +106,15 @@ export class SocketCalls {
     }
     if (mustStop) this.#retire();
     headers.set("content-type", GRPC_WEB);
-    // The fault may be this socket's alone, such as a lack of subrequests.
+    // Retry an UNAVAILABLE call over HTTP, because the cause may be specific to this socket, such as having run out of
+    // subrequests.
     this.#running.get(id)?.(
       headers.get("grpc-status") === UNAVAILABLE ? undefined : { status: 200, headers, pieces: [body] },
     );
     return true;
   }
 
-  /** Moves the unanswered calls to HTTP. */
+  /** Stops accepting calls, and makes those still in flight fall back to HTTP. */
   close(): void {
     this.#state = "off";
     clearTimeout(this.#replacement);

@@ -1,24 +1,33 @@
 /**
- * A WebSocket that fails can mean a proxy that blocks WebSockets, or a network that is down. This circuit breaker tells the two apart:
- * if a response body gets through afterwards, it asks for one *trial* socket. It does no I/O; `stream_opener.ts` reports to it.
+ * A circuit breaker that determines whether a WebSocket failed because a proxy blocks WebSockets or because the network
+ * is down. If a streaming HTTP response works after the failure, it requests one *trial* socket to settle the question.
+ * It does no I/O; `stream_opener.ts` reports outcomes to it.
  */
 
-/** How long to avoid WebSockets that are known not to work. */
+/** How long to avoid WebSockets once they are known not to work. */
 const BLOCKED_MS = 10 * 60_000;
 
 type State =
   /** The next stream tries a WebSocket. */
   | { readonly kind: "trusted" }
-  /** The WebSocket at `path` has failed, so the next stream uses a response body. */
+  /** A WebSocket to `path` has failed, so the next stream uses an HTTP response body. */
   | { readonly kind: "suspect"; readonly path: string }
-  /** A body got through, and the trial is running. */
+  /**
+   * An HTTP stream worked after a WebSocket failed, and a trial socket is now testing whether WebSockets are blocked.
+   */
   | { readonly kind: "on-trial" }
-  /** The suspicion was dropped during the trial. Streams try WebSockets again, but no second trial starts before that one ends. */
+  /**
+   * WebSockets stopped being suspect while a trial socket was still pending. Streams try WebSockets again, but no
+   * second trial starts until the pending one ends.
+   */
   | { readonly kind: "cleared" };
 
 export class SocketHealth {
   #state: State = { kind: "trusted" };
-  /** A block can begin in any state, and only time ends it: a proxy may let a socket open, and then drop its messages. */
+  /**
+   * The time until which WebSockets are avoided. A block can start in any state and ends only by expiring, because a
+   * proxy may let a socket open and then drop its messages.
+   */
   #blockedUntilMs = 0;
 
   /** Whether a WebSocket has just failed, and the reason is not known yet. */
@@ -34,17 +43,23 @@ export class SocketHealth {
     this.#blockedUntilMs = nowMs + BLOCKED_MS;
   }
 
-  /** A stream's WebSocket did not get through. */
+  /** Records that a stream's WebSocket failed to reach the deployment. */
   socketFailed(path: string): void {
     this.#state = this.#hasTrial ? { kind: "on-trial" } : { kind: "suspect", path };
   }
 
-  /** A stream's WebSocket got through. Or a response body has ended, so the network may be down for both. */
+  /**
+   * Stops suspecting that WebSockets are blocked. Call it when a stream's WebSocket works, or when an HTTP stream ends,
+   * which suggests that the network may be down for both.
+   */
   dropSuspicion(): void {
     this.#state = { kind: this.#hasTrial ? "cleared" : "trusted" };
   }
 
-  /** A response body has brought a message. Returns the path at which to open a trial socket, if one is due. */
+  /**
+   * Records that an HTTP stream has delivered a message. If WebSockets are suspect, returns the path at which to open a
+   * trial socket.
+   */
   bodyWorked(): string | undefined {
     const state = this.#state;
     if (state.kind !== "suspect") return undefined;
@@ -52,7 +67,7 @@ export class SocketHealth {
     return state.path;
   }
 
-  /** If the trial has failed, also call {@link block}. */
+  /** Records that the trial socket has succeeded or failed. If it failed, also call {@link block}. */
   trialEnded(): void {
     this.#state = { kind: "trusted" };
   }

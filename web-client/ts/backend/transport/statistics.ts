@@ -1,6 +1,9 @@
-/** An app can ask how many calls it has made, with `statistics()`. This counts the calls of each backend RPC (API-292 to API-295). */
+/** Counts the calls made to each backend RPC, which an app can read with `statistics()` (API-292 to API-295). */
 
-/** Calls by RPC, since the connection was made or its statistics were cleared. Each attempt counts. */
+/**
+ * The number of calls made to each RPC since the connection was created or its statistics were last cleared. Every
+ * attempt counts, including retries.
+ */
 export interface Statistics {
   readonly publish: number;
   readonly query: number;
@@ -23,7 +26,7 @@ const NAMES: readonly (keyof Statistics)[] = [
 
 const PACKAGE = "/xmtp.backend.v1.";
 
-/** One set of counts for every user of a connection. */
+/** Per-RPC call counters, shared by all clients of a connection. */
 export class Counters {
   readonly #counts = new Map<keyof Statistics, number>();
 

@@ -1,10 +1,12 @@
 /**
- * A call can be ended by the deployment, by a proxy or by a broken network, and only the deployment's own status says what became of the
- * request. `End` describes all three as a gRPC status, and records whether the server sent it. This reads it from headers or trailers.
+ * Represents how a call ended, and parses that status from headers or trailers.
+ *
+ * A call can be ended by the deployment, a proxy or a network failure, but only the deployment's own status says what
+ * happened to the request. `End` expresses all three as a gRPC status, and records whether the server sent it.
  */
 import { describeError } from "../../rules/util/foreign_error.js";
 
-/** The codes in the order of their numbers, 0 to 16. */
+/** The gRPC status codes, indexed by their numeric value (0 to 16). */
 export const CODES = [
   "ok",
   "cancelled",
@@ -25,52 +27,58 @@ export const CODES = [
   "unauthenticated",
 ] as const;
 
-/** A gRPC code by its name. */
+/** The name of a gRPC status code. */
 export type Code = (typeof CODES)[number];
 
-/** How a call or a stream ended. */
+/** The final status of a call or stream. */
 export interface End {
   readonly code: Code;
   /** A human-readable description. */
   readonly message: string;
-  /** The encoded `google.rpc.Status`; empty where there is none. */
+  /** The encoded `google.rpc.Status`, or empty if there is none. */
   readonly details: Uint8Array;
   /**
-   * Whether the server sent this status. If not, the response was broken or absent, and the call may have
-   * had its effect.
+   * Whether the server sent this status. If not, the response was malformed or missing, and the call may still have
+   * taken effect.
    */
   readonly isFromServer: boolean;
   /** The underlying error, if the status is not from the server. */
   readonly cause?: unknown;
-  /** Set if there was no token to send, or if the deployment refused a credential that may soon be replaced. */
+  /** Set if no token could be obtained, or if the deployment rejected a credential that may soon be replaced. */
   readonly awaitsCredential?: true;
 }
 
-/** A status that the client makes because the server sent none. */
+/** Creates a client-side status for a call that ended without one from the server. */
 export function localEnd(code: Code, message: string, cause?: unknown): End {
   return { code, message, details: new Uint8Array(), isFromServer: false, ...(cause === undefined ? {} : { cause }) };
 }
 
-/** The code and the message as one text, for people. */
+/** Formats the status code and message as a human-readable string. */
 export function describe({ code, message }: End): string {
   return message === "" ? code : `${code}: ${message}`;
 }
 
-/** The status for a bug, or for a failure of the platform. */
+/**
+ * Converts a thrown value to a status. Anything but a `CallFailure` is a bug or a platform failure, and becomes
+ * `internal`.
+ */
 export function unexpectedEnd(thrown: unknown): End {
   return thrown instanceof CallFailure ? thrown.end : localEnd("internal", describeError(thrown), thrown);
 }
 
-/** Like {@link describe}, with advice if the deployment has refused the credential. */
+/** Formats a status like {@link describe}, adding advice if the deployment rejected the credential. */
 export function explain(end: End): string {
   if (!end.isFromServer || end.code !== "unauthenticated") return describe(end);
   return `${describe(end).replace(/\.$/, "")}. The deployment wants a valid credential: pass a new one if yours has expired`;
 }
 
-/** A call that failed. */
+/** The error thrown when a call fails. */
 export class CallFailure extends Error {
   readonly end: End;
-  /** The id of the backend's order of messages, where the response names it. A restore of the backend changes it. */
+  /**
+   * The Router instance id, if the response included one. It identifies the backend's message order, and changes when
+   * the backend is restored.
+   */
   readonly routerInstance: string | undefined;
 
   constructor(end: End, routerInstance?: string) {
@@ -81,14 +89,15 @@ export class CallFailure extends Error {
 }
 
 /**
- * The status that the head of a response gives, or `undefined` if the body has it. A `grpc-status` header is the deployment's own
- * answer (trailers-only). Any other error head may come from a proxy.
+ * Derives a call's final status from the HTTP status and headers, or returns `undefined` if the status will follow in
+ * the body. A `grpc-status` header comes from the deployment itself (a trailers-only response), whereas any other error
+ * response may come from a proxy.
  */
 export function endOfHead({ status, headers }: Pick<Response, "status" | "headers">): End | undefined {
   const fromServer = endOf((name) => headers.get(name));
-  // After OK in the headers, the message and the real status are still to come.
+  // An OK status in the headers is not final: the message and the real status follow in the body.
   if (fromServer !== undefined && fromServer.code !== "ok") return fromServer;
-  // Browsers show a redirect that they did not follow as status 0.
+  // Browsers report a redirect that they did not follow as status 0.
   if (status !== 200) {
     const answer = status === 0 ? "an HTTP redirect" : `HTTP status ${status}`;
     return localEnd(codeOfHttpStatus(status), `${answer}: ${adviceForHttpStatus(status)}`);
@@ -97,7 +106,10 @@ export function endOfHead({ status, headers }: Pick<Response, "status" | "header
   return localEnd("unknown", "the response is not gRPC-Web: check the address");
 }
 
-/** The deployment's own failures have a `grpc-status`, so something else gave this answer. */
+/**
+ * Returns troubleshooting advice for an HTTP error without a `grpc-status`. The deployment's own errors always carry
+ * one, so this response came from some other server.
+ */
 function adviceForHttpStatus(status: number): string {
   if (status === 413) return "a proxy limits the size of requests";
   if (status >= 502 && status <= 504) return "the deployment is down, or a proxy cannot reach it";
@@ -138,13 +150,15 @@ export function endOf(header: (name: string) => string | null | undefined): End 
   return { code, message, details: base64Decoded(header("grpc-status-details-bin") ?? ""), isFromServer: true };
 }
 
-/** Decodes percent escapes. Keeps invalid escapes, and turns invalid UTF-8 into replacement characters. */
+/**
+ * Decodes percent escapes, leaving invalid escapes as they are and turning invalid UTF-8 into replacement characters.
+ */
 function percentDecoded(text: string): string {
   const bytes = text.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
   return new TextDecoder().decode(Uint8Array.from(bytes, (character) => character.charCodeAt(0)));
 }
 
-/** Decodes base64 with or without padding. Invalid input gives no bytes. */
+/** Decodes base64 with or without padding. Returns an empty array for invalid input. */
 function base64Decoded(text: string): Uint8Array {
   try {
     return Uint8Array.from(atob(text.trim()), (character) => character.charCodeAt(0));

@@ -1,6 +1,6 @@
 /**
- * A stream's connection can die in silence, and its token can be refused. `Stream` adds a timeout and token renewal to either
- * transport, a WebSocket or a response body. Over a WebSocket it can also send.
+ * A stream's connection can die silently, and its token can be rejected. `Stream` adds an idle timeout and token
+ * renewal on top of either transport: a WebSocket or an HTTP response body. Over a WebSocket it can also send messages.
  */
 import { startTimer } from "../../time/timer.js";
 import type { ProofSource } from "./agent_proof.js";
@@ -9,9 +9,9 @@ import type { ResponseItem } from "./frames.js";
 import type { SocketCalls } from "./socket_calls.js";
 import { localEnd, unexpectedEnd } from "./status.js";
 
-/** How long a stream may be silent until the server has announced its keepalive interval. */
+/** The idle timeout that applies until the server has announced its keepalive interval. */
 export const SILENCE_DEFAULT_MS = 30_000;
-/** How long a stream may be silent until its probe is answered, in milliseconds. */
+/** The shorter idle timeout that applies while a liveness probe is unanswered. */
 const PROBE_ANSWER_MS = 5_000;
 /**
  * The maximum number of bytes queued for the reader. WebSockets have no backpressure, so beyond this the stream fails,
@@ -19,7 +19,10 @@ const PROBE_ANSWER_MS = 5_000;
  */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
-/** The end of a stream that has not failed: its reader should open another at once. */
+/**
+ * The status of a stream that was closed deliberately so that its reader opens a new one immediately. It is not a
+ * failure.
+ */
 export const REOPEN = localEnd("unavailable", "the stream was closed to be opened again");
 
 /** A stream's transport: a WebSocket or a response body. */
@@ -31,14 +34,14 @@ export interface Carrier {
   close(): void;
 }
 
-/** Starts a transport. It passes each arrival to `sink`, until the stream ends or is closed. */
+/** Starts a transport, which passes each message and the final status to `sink` until the stream ends or is closed. */
 export type Carry = (caller: CallerIdentity, sink: (arrival: ResponseItem) => void) => Carrier;
 
 type Phase =
-  /** No message has arrived yet. A refused token is renewed once, and the `sent` messages are then sent again. */
+  /** No message has arrived yet. If the token is rejected, it is renewed once and the `sent` messages are replayed. */
   | { readonly kind: "starting"; readonly sent: Uint8Array[]; readonly isRenewed: boolean }
   | { readonly kind: "open" }
-  /** A probe was sent, and the stream fails unless it is answered soon. */
+  /** A liveness probe is in flight, and the stream fails unless the server responds soon. */
   | { readonly kind: "probing" }
   | { readonly kind: "closed" };
 
@@ -50,15 +53,15 @@ export class Stream {
   readonly #onClosed: () => void;
   readonly #arrived: ResponseItem[] = [];
   #waitingBytes = 0;
-  /** Resolves the `next` call that is waiting. */
+  /** Resolves the pending `next` call. */
   #reader: ((arrival: ResponseItem) => void) | undefined;
-  /** The promise of that call, which concurrent calls share. */
+  /** The promise of the pending `next` call, shared by concurrent callers. */
   #reading: Promise<ResponseItem> | undefined;
   #carrier: Carrier | undefined;
   #phase: Phase = { kind: "starting", sent: [], isRenewed: false };
   #cancelSilenceTimer: (() => void) | undefined;
   #silenceMs = SILENCE_DEFAULT_MS;
-  /** A message that the server answers at once. `check` sends it to test the connection. */
+  /** A message to which the server responds immediately. `check` sends it to test the connection. */
   #probe: Uint8Array | undefined;
 
   constructor(credential: CredentialSource, proofs: ProofSource | undefined, carry: Carry, onClosed: () => void) {
@@ -69,12 +72,14 @@ export class Stream {
     void this.#start();
   }
 
-  /** The unary calls that share the stream's WebSocket. */
+  /** The unary calls multiplexed over the stream's WebSocket, if it has one. */
   get calls(): SocketCalls | undefined {
     return this.#carrier?.calls;
   }
 
-  /** Returns the next message; after the end, always the final status. Concurrent calls get the same result. */
+  /**
+   * Returns the next message, or the final status once the stream has ended. Concurrent calls share the same result.
+   */
   next(): Promise<ResponseItem> {
     this.#reading ??= new Promise<ResponseItem>((resolve) => {
       const arrival = this.#arrived[0];
@@ -102,8 +107,8 @@ export class Stream {
   }
 
   /**
-   * Sets the timeout: the stream fails after `silenceMs` without a message. `probe` is a message that the server
-   * answers immediately.
+   * Sets the idle timeout: the stream fails after `silenceMs` without a message. `probe` is a message to which the
+   * server responds immediately, used to test the connection.
    */
   expect(silenceMs: number, probe?: Uint8Array): void {
     this.#silenceMs = silenceMs;
@@ -112,8 +117,9 @@ export class Stream {
   }
 
   /**
-   * Sends the probe and fails the stream unless it answers soon. Reopens a stream that has no probe, and one that a login has
-   * opened: the deployment judges a caller only when a stream opens.
+   * Tests the connection by sending the probe, and fails the stream unless the server responds soon. A stream without a
+   * probe is reopened instead. So is one authenticated by a user's login, because the deployment checks the caller only
+   * when a stream opens.
    */
   check(): void {
     if (this.#phase.kind !== "open") return;
@@ -123,7 +129,10 @@ export class Stream {
     if (this.#reader !== undefined) this.#restartSilenceTimer();
   }
 
-  /** The reader has read the probe's answer. No other message proves anything: it may have arrived before the network broke. */
+  /**
+   * Records that the reader has received the response to the probe. No other message proves that the connection is
+   * alive, because it may have been buffered before the network failed.
+   */
   probeAnswered(): void {
     if (this.#phase.kind === "probing") this.#phase = { kind: "open" };
   }

@@ -1,6 +1,7 @@
 /**
- * A stream runs over a WebSocket or over a response body, and each one shows whether WebSockets get through. This opens the streams to
- * one deployment, reports their outcomes to `SocketHealth`, and runs the trial socket that it asks for.
+ * Opens the streams to one deployment, each over a WebSocket or an HTTP response body. Their outcomes reveal whether
+ * WebSockets are blocked, so this module reports them to `SocketHealth`, and opens a trial socket when `SocketHealth`
+ * requests one.
  */
 import type { Log } from "../../rules/log/log.js";
 import type { Bytes } from "../../rules/util/bytes.js";
@@ -14,7 +15,7 @@ import type { SocketHealth } from "./socket_health.js";
 import type { Counters } from "./statistics.js";
 import { type Carry, Stream } from "./stream.js";
 
-/** The parts of a connection that its streams use. */
+/** The components of a connection that its streams depend on. */
 export interface ConnectionParts {
   readonly credential: CredentialSource;
   readonly sender: HttpSender;
@@ -35,7 +36,7 @@ export class StreamOpener {
     this.#parts = parts;
   }
 
-  /** `takeEarly` returns a WebSocket that is already connecting, if there is one. */
+  /** Opens a stream over a WebSocket. `takeEarly` supplies a socket that is already connecting, if there is one. */
   overSocket(path: string, proofs: ProofSource | undefined, takeEarly: () => WebSocket | undefined): Stream {
     const { health } = this.#parts;
     const onVerdict = (gotThrough: boolean) => (gotThrough ? health.dropSuspicion() : health.socketFailed(path));
@@ -89,7 +90,7 @@ export class StreamOpener {
       health.trialEnded();
       if (!gotThrough) return this.avoidSockets(log);
       trial.close();
-      // Their readers then switch to WebSockets.
+      // The trial socket worked, so reopen the HTTP streams to move them to WebSockets.
       for (const [stream, kind] of [...this.#streams]) if (kind === "body") stream.reopen();
     };
     const trial = carryBySocket(this.#url + path, caller, () => undefined, onVerdict);

@@ -1,17 +1,21 @@
-/** One attempt of a unary call: it sends the request, and expects exactly one message before the deadline. */
+/** Performs a single attempt of a unary call: sends the request and expects exactly one message before the deadline. */
 import type { Bytes } from "../../rules/util/bytes.js";
 import { startTimer } from "../../time/timer.js";
 import { request, type RequestOptions, type ResponseStream } from "./response.js";
 import { CallFailure, localEnd } from "./status.js";
 
-/** The answer to a unary call. */
+/** The response to a unary call. */
 export interface Answer {
   readonly message: Uint8Array;
-  /** The Router instance that answered, where the response names it. */
+  /** The id of the Router instance that responded, if the response included it. */
   readonly routerInstance: string | undefined;
 }
 
-/** @throws {@link CallFailure}, or the signal's reason. */
+/**
+ * Sends a unary request once, without retrying, and returns its response.
+ *
+ * @throws {@link CallFailure}, or the signal's reason.
+ */
 export async function sendUnary(
   path: string,
   body: Bytes,

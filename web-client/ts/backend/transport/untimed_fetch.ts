@@ -1,6 +1,6 @@
 /**
- * The runtime's `fetch`, without the runtime's own time limits. Node and Bun give up after 300 seconds without headers or
- * data. Every call and stream here has a deadline of its own, which may be longer.
+ * Wraps the runtime's `fetch` to disable its built-in timeouts. Node and Bun give up after 300 seconds without headers
+ * or data, but every call and stream here has its own deadline, which may be longer.
  */
 
 /** The part of undici's `Dispatcher` that Node's `fetch` uses. */
@@ -12,11 +12,12 @@ const globalDispatcher = (version: number): Dispatcher | undefined =>
   Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`));
 
 /**
- * Wraps the process's dispatcher, which may know a proxy. Returns `undefined` in other runtimes, and in a realm that does not see
- * the dispatcher, such as Jest's. Node's limits stay there.
+ * Returns a dispatcher that disables Node's timeouts and delegates to the global one, which may be configured with a
+ * proxy. Returns `undefined` in other runtimes, and in a realm that cannot see the global dispatcher (such as Jest's),
+ * where Node's timeouts still apply.
  */
 function untimedDispatcher(): Dispatcher | undefined {
-  // Node creates the dispatcher at the first use of any class of `fetch`.
+  // Node creates the global dispatcher lazily, on the first use of any Fetch API class.
   // oxlint-disable-next-line typescript/no-meaningless-void-operator -- The getter does the work.
   void globalThis.Headers;
   const first = globalDispatcher(1);
@@ -24,13 +25,16 @@ function untimedDispatcher(): Dispatcher | undefined {
   if (first === undefined) return undefined;
   return {
     dispatch(request, handler) {
-      // Each version of the dispatcher takes its own kind of handler.
+      // Each dispatcher version expects a different handler interface.
       const own = "onConnect" in handler ? first : (second ?? first);
       return own.dispatch({ ...request, headersTimeout: 0, bodyTimeout: 0 }, handler);
     },
   };
 }
 
-/** Like `fetch`. Only the signal limits the wait. `timeout` is for Bun and `dispatcher` for Node; the others ignore both. */
+/**
+ * Calls `fetch` with the runtime's timeouts disabled, so that only the abort signal limits the wait. The `timeout`
+ * option is for Bun and `dispatcher` is for Node; other runtimes ignore both.
+ */
 export const untimedFetch = (url: string, init: RequestInit): Promise<Response> =>
   fetch(url, { ...init, timeout: false, dispatcher: untimedDispatcher() } as RequestInit);

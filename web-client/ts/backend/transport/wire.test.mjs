@@ -1,4 +1,4 @@
-// Tests the checks that the client adds to the protobuf library.
+// Tests the validation that the client adds on top of the protobuf library.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,8 @@
 /**
- * `@bufbuild/protobuf` trusts its input. It writes an untyped caller's `"5"` or `[]` as a number, and reads a field without looking at
- * its wire type. So {@link encode} and {@link decode} check first. The other functions convert single fields.
+ * Protobuf encoding and decoding with validation, plus helpers that convert individual fields.
+ *
+ * `@bufbuild/protobuf` trusts its input: it encodes an untyped caller's `"5"` or `[]` as a number, and decodes a field
+ * without checking its wire type. {@link encode} and {@link decode} therefore validate first.
  */
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isBytes, tagOf } from "../../rules/util/kinds.js";
@@ -19,35 +21,38 @@ import {
   WireType,
 } from "./protobuf.js";
 
-/** The bytes are not a valid message. */
+/** The error thrown when bytes are not a valid protobuf message. */
 export class WireError extends Error {
   override readonly name = "WireError";
 }
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The HTTP path of an RPC. */
+/** Returns the HTTP path of an RPC. */
 export const pathOf = ({ parent, name }: DescMethod): string => `/${parent.typeName}/${name}`;
 
-/** Encodes a message. Throws if a field would be sent as another value than it has. */
+/** Encodes a message. Throws if encoding would silently change the value of a field. */
 export function encode<Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Uint8Array {
   return toBinary(schema, create(schema, checkedFields(schema, fields) as MessageInitShape<Schema>));
 }
 
-/** A message that is checked, and the number of bytes of its encoding. */
+/** A validated message and its encoded length in bytes. */
 export interface Sized<Schema extends DescMessage> {
   readonly message: MessageInitShape<Schema>;
   readonly length: number;
 }
 
-/** Copies and measures a message that is sent later, when its caller may have changed the fields. Throws as {@link encode} does. */
+/**
+ * Validates, copies and measures a message that will be sent later, so that the caller is free to modify the original.
+ * Throws the same errors as {@link encode}.
+ */
 export function sized<Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Sized<Schema> {
   const message = checkedFields(schema, fields, true) as MessageInitShape<Schema>;
   return { message, length: toBinary(schema, create(schema, message)).length };
 }
 
 function checkedFields(schema: DescMessage, fields: unknown, copiesBytes = false): object {
-  // A promise or a `Map` has none of the fields, so it would be written as an empty message.
+  // A promise or a `Map` has none of the schema's fields, so it would silently be encoded as an empty message.
   if (tagOf(fields) !== "Object") throw new TypeError(`${tagOf(fields)} is not an object with fields`);
   const checked: Record<string, unknown> = {};
   for (const field of schema.fields) {
@@ -77,7 +82,7 @@ function checkedValue({ message, scalar }: DescField, value: unknown, copiesByte
       return value;
     case ScalarType.BYTES:
       if (!isBytes(value)) throw new TypeError("bytes are a Uint8Array");
-      // The library omits an empty array only if it is of this realm.
+      // Always copy an empty array, because the library omits it from the encoding only if it belongs to this realm.
       return copiesBytes || value.length === 0 ? new Uint8Array(value) : value;
     default:
       // The library checks the range.
@@ -88,7 +93,7 @@ function checkedValue({ message, scalar }: DescField, value: unknown, copiesByte
 }
 
 /**
- * Decodes a message, and skips unknown fields. Its byte fields are views of `bytes`.
+ * Decodes a message, skipping unknown fields. The resulting byte fields are views into `bytes`.
  *
  * @throws {@link WireError}
  */
@@ -101,10 +106,10 @@ export function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8A
   }
 }
 
-/** For each schema that was read, its fields at the indexes of their numbers. */
+/** A cache of each schema's fields, indexed by field number. */
 const byNumber = new Map<DescMessage, DescField[]>();
 
-/** Checks that each field has the wire type of its declaration, and ends inside its message. */
+/** Checks that each field has its declared wire type and does not extend past the end of its message. */
 function checkForm(schema: DescMessage, reader: BinaryReader, end: number): void {
   let fields = byNumber.get(schema);
   if (fields === undefined) {
@@ -127,16 +132,22 @@ function checkForm(schema: DescMessage, reader: BinaryReader, end: number): void
   }
 }
 
-/** No message of `proto/` has a map, a list of numbers or a number of fixed size. */
+/**
+ * Returns the wire type expected for a field. Maps, repeated numbers and fixed-width numbers are not handled, because
+ * no message in `proto/` uses them.
+ */
 function wireTypeOf({ message, scalar }: DescField): WireType {
   const hasLength = message !== undefined || scalar === ScalarType.STRING || scalar === ScalarType.BYTES;
   return hasLength ? WireType.LengthDelimited : WireType.Varint;
 }
 
-/** A message's fields, without the library's own. */
+/** A message's fields, without the `$`-prefixed properties that the protobuf library adds. */
 type Fields<T> = { [Name in keyof T as Exclude<Name, `$${string}`>]: Exclude<T[Name], undefined> };
 
-/** Returns the fields that a decoded message has. Bytes are copied, because a view would keep the whole response in memory. */
+/**
+ * Returns the fields that are set in a decoded message. Byte fields are copied, because a view would keep the whole
+ * response in memory.
+ */
 export function fieldsOf<T extends object>(message: T): Fields<T> {
   const fields: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(message)) {
@@ -145,13 +156,21 @@ export function fieldsOf<T extends object>(message: T): Fields<T> {
   return fields as Fields<T>;
 }
 
-/** @throws {@link WireError} if the number is negative, or too large to be exact. */
+/**
+ * Converts a `bigint` to a `number`.
+ *
+ * @throws {@link WireError} if the value is negative, or too large to represent exactly.
+ */
 export function safeNumber(value: bigint): number {
   if (value < 0n || value > Number.MAX_SAFE_INTEGER) throw new WireError("a number is not from 0 to 2^53 - 1");
   return Number(value);
 }
 
-/** @throws {@link WireError} if the bytes are not UTF-8. */
+/**
+ * Decodes UTF-8 text.
+ *
+ * @throws {@link WireError} if the bytes are not valid UTF-8.
+ */
 export function textOf(bytes: Uint8Array): string {
   try {
     return UTF8.decode(bytes);
@@ -160,23 +179,23 @@ export function textOf(bytes: Uint8Array): string {
   }
 }
 
-/** A generated enum. */
+/** An enum generated from a protobuf definition. */
 type Enum = Readonly<Record<string, number>>;
 
-/** The API's spelling of an enum's value: `TOO_LARGE` is `"too-large"`. */
+/** The name of an enum value as the public API spells it: `TOO_LARGE` becomes `"too-large"`. */
 type Spelled<Name> = Name extends `${infer First}_${infer Rest}`
   ? `${Lowercase<First>}-${Spelled<Rest>}`
   : Lowercase<Name & string>;
 
 const spelled = (name: string): string => name.toLowerCase().replaceAll("_", "-");
 
-/** Returns the name of an enum's value, or its number if this release does not know it. */
+/** Returns the API name of an enum value, or its number if this release does not recognise it. */
 export function nameOf<E extends Enum>(values: E, number: number): Spelled<keyof E> | number {
   const name = Object.keys(values).find((known) => values[known] === number);
   return name === undefined ? number : (spelled(name) as Spelled<keyof E>);
 }
 
-/** The reverse of {@link nameOf}. No value counts as 0. */
+/** Returns the number of an enum value: the inverse of {@link nameOf}. `undefined` maps to 0. */
 export function numberOf<E extends Enum>(values: E, given: Spelled<keyof E> | number | undefined): E[keyof E] {
   const value = given ?? 0;
   const number =

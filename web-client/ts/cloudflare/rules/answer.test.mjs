@@ -1,4 +1,4 @@
-// Which status a caller gets for an error of the agent.
+// Tests which HTTP status a caller receives for each agent error.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

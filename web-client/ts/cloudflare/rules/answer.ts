@@ -1,20 +1,26 @@
-/** An error's class does not survive the way from a Durable Object to its Worker. So the object answers a route's call with plain data. */
+/**
+ * Converts results and errors to plain data for the Worker's routes, because an error loses its class when it crosses
+ * from a Durable Object to its Worker.
+ */
 import { ConclaveError } from "../../rules/errors.js";
 
-/** A status, and a body that is sent as JSON. */
+/** An HTTP status and a body to send as JSON. */
 export interface JsonResponse {
   readonly status: number;
   readonly body: object;
 }
 
-/** The answer to a call that has failed. Pass a `status` if the caller is at fault. */
+/**
+ * Builds the response for a failed call. The status defaults to 503 or 500, so pass a `status` if the caller is at
+ * fault.
+ */
 export function failure({ code, message, retryable: mayPass }: ConclaveError, status?: number): JsonResponse {
-  // The next call opens the agent again.
+  // `closed` is retryable here, because the next call reopens the agent.
   const retryable = mayPass || code === "closed";
   return { status: status ?? (retryable ? 503 : 500), body: { code, message, retryable } };
 }
 
-/** Answers with the result of `work`, or with its `ConclaveError`. Any other error is thrown. */
+/** Runs `work` and converts its result, or a thrown `ConclaveError`, to a response. Any other error is rethrown. */
 export async function answerWith(work: () => Promise<object>): Promise<JsonResponse> {
   try {
     return { status: 200, body: await work() };

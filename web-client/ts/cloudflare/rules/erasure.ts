@@ -1,29 +1,33 @@
-/** `conclave operate erase-user` and the agent can be of different releases, so the form of their call and its answer is fixed here. */
+/**
+ * Defines the request and response of the erase call. The format must remain stable, because
+ * `conclave operate erase-user` and the agent may come from different releases.
+ */
 import { isAgent, looksLikeDevice, userIdOf } from "../../rules/addresses.js";
 import { jsonDifferences } from "../../rules/content/exact_json.js";
 import { isObject } from "../../rules/content/json.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 
-/** The agent looks up each listed device, and a call has limited time. */
+/** The maximum number of devices per erase request. Each needs a Registry lookup, and a call has limited time. */
 const DEVICES_MAX = 32;
 
-/** What the operator wants erased. */
+/** The operator's request to erase a user. */
 export interface Erasure {
   readonly user: UserAddress;
-  /** Up to 32 of the user's devices, as the Registry lists them. */
+  /** Up to 32 of the user's devices, as listed by the Registry. */
   readonly devices: readonly AgentAddress[];
 }
 
-/** What one call has erased. */
+/** The progress made by one erase call. */
 export interface Erased {
-  /** If not, the caller repeats the call. */
+  /** Whether the erasure is complete. If not, the caller must repeat the call. */
   readonly isDone: boolean;
   readonly conversations: number;
 }
 
 /**
- * Parses the call's body. An erasure cannot be undone, so nothing is repaired or ignored.
+ * Parses the body of an erase request. Parsing is strict, with nothing repaired or ignored, because an erasure cannot
+ * be undone.
  *
  * @throws `invalid-options` or `invalid-address`.
  */
@@ -49,7 +53,7 @@ function parseJson(body: ArrayBuffer): { text: string; value: unknown } {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(body);
     return { text, value: JSON.parse(text) };
   } catch {
-    // Expected: the TypeError of the decoder, or a SyntaxError that would quote the body.
+    // Expected: the decoder's TypeError, or a SyntaxError whose message would quote the body.
     throw invalidOptions("the body is not JSON in UTF-8");
   }
 }

@@ -1,4 +1,4 @@
-// Which limits an `AgentObject` reports, and how often.
+// Tests which limits an `AgentObject` reports, and how often.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

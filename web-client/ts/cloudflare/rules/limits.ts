@@ -1,14 +1,17 @@
 /**
- * Nobody watches an object's endpoint, so a limit could stop its agent unnoticed. This file turns the events about limits into errors for
- * its `onError`. Does no I/O.
+ * Converts an endpoint's limit events to errors for `AgentObject.onError`. Nothing else monitors the endpoint in a
+ * Durable Object, so a limit could otherwise stall the agent unnoticed. Does no I/O.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointEvent } from "../../rules/events.js";
 
-/** A shorter wait at a rate limit only spreads a burst. */
+/** The shortest rate-limit delay worth reporting. Shorter delays merely smooth out a burst. */
 const WAIT_MS_MIN = 5_000;
 
-/** Strangers can cause events without end. */
+/**
+ * The number of reports after which per-conversation limits are ignored, because strangers can trigger any number of
+ * them.
+ */
 const REPORTS_MAX = 100;
 
 const reached = (message: string) => new ConclaveError("resource-exhausted", message, { retryable: true });
@@ -27,22 +30,27 @@ function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
   return undefined;
 }
 
-/** Reports each limit once. The agent makes a new instance each time it wakes. */
+/**
+ * Deduplicates limit events so that each limit is reported once. The agent creates a new instance each time it wakes.
+ */
 export class LimitReports {
   readonly #reported = new Set<string>();
   readonly #admitsAll: boolean;
 
-  /** Only an agent that `admitsAll` lets an invitation wait for lack of room. At any other, it waits for the app's choice. */
+  /**
+   * `admitsAll` is whether the agent accepts every invitation. Only then does a pending invitation indicate an
+   * exhausted quota; otherwise it is just waiting for the app's decision.
+   */
   constructor(admitsAll: boolean) {
     this.#admitsAll = admitsAll;
   }
 
-  /** Returns the error that an event stands for, unless it was returned before. */
+  /** Returns the error to report for an event, or `undefined` if there is none or it has already been reported. */
   take(event: EndpointEvent, now: number): ConclaveError | undefined {
     if (event.kind === "invitation" && !this.#admitsAll) return undefined;
     const error = errorOf(event, now);
     if (error === undefined || this.#reported.has(error.message)) return undefined;
-    // A limit of the whole agent must be reported also after a flood of invitations.
+    // Cap only per-conversation reports, so that an agent-wide limit is still reported after a flood of invitations.
     if ("address" in event && this.#reported.size >= REPORTS_MAX) return undefined;
     this.#reported.add(error.message);
     return error;

@@ -1,4 +1,4 @@
-// When an `AgentObject` runs its maintenance.
+// Tests when an `AgentObject` runs its maintenance.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import { afterSlice, beforeSlice, NEVER_MAINTAINED, nextSlice, maintenanceDueAt 
 const DAY_MS = 86_400_000;
 const START = 20_000 * DAY_MS + 1_000;
 
-/** An agent each of whose jobs takes two slices. */
+/** A fake agent whose maintenance jobs each take two time slices. */
 class Agent {
   now = START;
   round = 1;

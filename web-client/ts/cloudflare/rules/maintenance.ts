@@ -1,34 +1,40 @@
 /**
- * Each wake of an `AgentObject` costs money, and each alarm has limited CPU time. So its two maintenance jobs run seldom, and in time
- * slices. This file decides which slice is due. Does no I/O. Start at `nextSlice`.
+ * Decides which time slice of maintenance is due. Waking an `AgentObject` costs money and each alarm has limited CPU
+ * time, so its two maintenance jobs run infrequently and in slices. Does no I/O. Start at `nextSlice`.
  *
- * - The *sweep* finds the envelopes whose webhooks were lost, and renews the subscriptions. It runs daily, and in each new `round`.
- * - The *scrub* verifies the whole store. It follows a sweep once a week, so the agent need not wake for it.
+ * - The *sweep* finds envelopes whose webhooks were lost, and renews the push subscriptions. It runs daily, and
+ *   whenever `round` changes.
+ * - The *scrub* verifies the whole store. It runs once a week, right after a sweep, so that the agent does not have to
+ *   wake just for it.
  *
- * A `round` is a generation number. It changes when all push subscriptions must be made again, such as after a restore of the backend.
+ * `round` is a generation number that changes when all push subscriptions must be recreated, for example after the
+ * backend is restored.
  */
 import { DAY_MS } from "../../rules/util/time.js";
 
 const SCRUB_EVERY_MS = 7 * DAY_MS;
 
-/** The wait after a slice that has failed. */
+/** The delay before retrying a failed time slice. */
 const PAUSE_MS = 600_000;
 
-/** A time slice of a job. `after` is the cursor at which the last slice ended, and empty for the first. */
+/**
+ * A time slice of a maintenance job. `after` is the cursor where the previous slice stopped, or empty for the first
+ * slice.
+ */
 export interface Slice {
   readonly job: "sweep" | "scrub";
   readonly after: string;
 }
 
-/** What an object stores. Times are in milliseconds since the epoch. */
+/** The persisted state of an object's maintenance jobs. Times are in milliseconds since the epoch. */
 export interface MaintenanceState {
-  /** The generation of the push subscriptions in which the last sweep began. */
+  /** The push subscription generation in which the last sweep started. */
   readonly round?: number;
   readonly sweptAt: number;
   readonly scrubbedAt: number;
   /** The cursor of each unfinished job. */
   readonly underWay: { readonly [Job in Slice["job"]]?: string | undefined };
-  /** No slice runs before this time, because the last one has not succeeded. */
+  /** The earliest time at which another slice may run, if the last one did not succeed. */
   readonly pausedUntil: number;
 }
 
@@ -37,24 +43,33 @@ export const NEVER_MAINTAINED: MaintenanceState = { sweptAt: 0, scrubbedAt: 0, u
 const sweepDueAt = (state: MaintenanceState, round: number): number =>
   state.round !== round || state.underWay.sweep !== undefined ? 0 : state.sweptAt + DAY_MS;
 
-/** When the next slice is due. */
+/** Returns when the next time slice of maintenance is due, in milliseconds since the epoch. */
 export const maintenanceDueAt = (state: MaintenanceState, round: number): number =>
   Math.max(state.underWay.scrub === undefined ? sweepDueAt(state, round) : 0, state.pausedUntil);
 
-/** A sweep interrupts a scrub, because the sender of a lost webhook's post may be waiting. */
+/**
+ * Returns the time slice to run now, if any. A sweep takes priority over an unfinished scrub, because someone may be
+ * waiting on a post whose webhook was lost.
+ */
 export function nextSlice(state: MaintenanceState, round: number, now: number): Slice | undefined {
   if (now < maintenanceDueAt(state, round)) return undefined;
   if (now < sweepDueAt(state, round)) return { job: "scrub", after: state.underWay.scrub ?? "" };
   return { job: "sweep", after: (state.round === round && state.underWay.sweep) || "" };
 }
 
-/** Counts a slice as failed before it begins. So one that crashes the object also waits for its next attempt. */
+/**
+ * Returns the state to persist before a slice starts. It marks the slice as failed in advance, so that the retry delay
+ * applies even if the slice crashes the object.
+ */
 export const beforeSlice = (state: MaintenanceState, now: number): MaintenanceState => ({
   ...state,
   pausedUntil: now + PAUSE_MS,
 });
 
-/** `next` is where the job goes on, and `undefined` at its end. `round` is that from before the slice. */
+/**
+ * Returns the state to persist after a successful slice. `next` is the cursor to resume from, or `undefined` if the job
+ * has finished. `round` is the subscription generation that was read before the slice started.
+ */
 export function afterSlice(
   state: MaintenanceState,
   { job }: Slice,

@@ -1,4 +1,4 @@
-// How many replies one party can make an `AgentObject` send.
+// Tests how many replies one party can make an `AgentObject` send.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

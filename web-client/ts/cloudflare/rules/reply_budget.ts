@@ -1,19 +1,23 @@
 /**
- * The deployment lets an agent publish 512 MiB a day, and others must not use that up by provoking replies. These daily quotas, which are
- * fixed-window counters, leave a part of it for the agent's other posts. Does no I/O.
+ * Daily reply quotas, implemented as fixed-window counters. The deployment lets an agent publish 512 MiB a day, and
+ * these quotas stop others from exhausting that by provoking replies, which leaves a share for the agent's other posts.
+ * Does no I/O.
  */
 import { DAY_MS } from "../../rules/util/time.js";
 
 /**
- * The bytes of one day. A *party* is a user or an agent that writes to this one. When all parties together have used theirs, each may still
- * use its `reserve`.
+ * The daily reply quotas, in bytes. A *party* is a user or agent that writes to this agent. Once the combined quota
+ * (`all`) is exhausted, each party may still use up to `reserve`.
  */
 export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10 };
 
-/** The protocol publishes a content three times (early copy, proposal and signed record), and adds signatures and votes. */
+/**
+ * The factors for estimating how many bytes a post publishes. Its content is sent three times (in the post notice, the
+ * proposal and the signed record), plus signatures and votes.
+ */
 const POST = { copies: 3, overheadBytes: 4_096 };
 
-/** What one party, or all together, have caused on one day of UTC. */
+/** The reply bytes charged to one party, or to all parties combined, on one UTC day. */
 export interface DailyUsage {
   readonly day: number;
   readonly bytes: number;
@@ -22,13 +26,16 @@ export interface DailyUsage {
 const dayOf = (now: number): number => Math.floor(now / DAY_MS);
 const usedToday = (usage: DailyUsage | undefined, now: number): number => (usage?.day === dayOf(now) ? usage.bytes : 0);
 
-/** The usage after one more post, whose content has `contentBytes`. */
+/** Returns the updated usage after charging one post with `contentBytes` of content. */
 export const charged = (usage: DailyUsage | undefined, contentBytes: number, now: number): DailyUsage => ({
   day: dayOf(now),
   bytes: usedToday(usage, now) + POST.copies * contentBytes + POST.overheadBytes,
 });
 
-/** Whose budget keeps a party's messages waiting, if any does. */
+/**
+ * Returns which exhausted budget is holding back a party's messages (its own or the combined one), or `undefined` if
+ * neither is.
+ */
 export function usedUpBudget(
   own: DailyUsage | undefined,
   all: DailyUsage | undefined,

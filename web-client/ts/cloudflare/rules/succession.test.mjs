@@ -1,4 +1,4 @@
-// Which agent an object may open, and when a former store goes.
+// Tests which agent an object may open, and when a former agent's store is deleted.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

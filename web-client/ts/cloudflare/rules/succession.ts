@@ -1,35 +1,43 @@
 /**
- * An agent whose key or store can no longer be trusted needs a *successor*: a new agent, with a new name, key and store, in the same object.
- * That step cannot be undone, so a mistyped name must never cause it.
+ * Decides which store an agent name may open, and when a former agent's store is deleted. Does no I/O. Start at
+ * `storeFor`.
  *
- * These rules choose the store that a name may open, and say when a former store is deleted. Does no I/O. Start at `storeFor`.
+ * An agent whose key or store can no longer be trusted needs a *successor*: a new agent with a new name, key and store
+ * in the same object. Succession cannot be undone, so a mistyped name must never trigger it.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { isCrowded } from "../../rules/object/capacity.js";
 import { DAY_MS } from "../../rules/util/time.js";
 
-/** How long a former agent's store is kept, for an inquiry into what went wrong. */
+/** How long a former agent's store is kept, so that the incident can be investigated. */
 const FORMER_STORE_MS = 30 * DAY_MS;
 
-/** An agent, and what the names of its databases begin with. */
+/** An agent's name and the prefix of its database names. */
 export interface NamedStore {
   readonly name: string;
   readonly prefix: string;
 }
 
-/** What an object stores. */
+/** The persisted record of an object's current and former agents. */
 export interface Lineage {
-  /** Absent until an agent has opened. */
+  /** The current agent. Absent until an agent has opened. */
   readonly current?: NamedStore;
-  /** The names that have opened here before. */
+  /** The names of the agents that previously ran in this object. */
   readonly former: readonly string[];
-  /** The stores that are not deleted yet, oldest first. `since` is in milliseconds since the epoch. */
+  /**
+   * The former agents' stores that have not been deleted yet, oldest first. `since` is when each was replaced, in
+   * milliseconds since the epoch.
+   */
   readonly formerStores: readonly { readonly prefix: string; readonly since: number }[];
 }
 
 export const NO_LINEAGE: Lineage = { former: [], formerStores: [] };
 
-/** @throws `invalid-options` */
+/**
+ * Validates the `formerly` option.
+ *
+ * @throws `invalid-options` if it is not a list of agent names, or if it includes `name`.
+ */
 export function parseFormerly(name: string, given: unknown = []): readonly string[] {
   if (!Array.isArray(given) || !given.every((one) => typeof one === "string" && /^[a-z0-9-]+$/.test(one)))
     throw invalidOptions('`formerly` is a list of agents\' names, such as `["shop"]`');
@@ -39,9 +47,9 @@ export function parseFormerly(name: string, given: unknown = []): readonly strin
 }
 
 /**
- * Chooses the store to open. It changes nothing, so a mistyped option destroys nothing.
+ * Returns the store that the agent `name` should open. Has no side effects, so a mistyped option destroys nothing.
  *
- * @throws `wrong-store`
+ * @throws `wrong-store` if `name` has been replaced, or is new and `formerly` omits the current agent.
  */
 export function storeFor({ current, former }: Lineage, name: string, formerly: readonly string[]): NamedStore {
   const refusal = (message: string) => new ConclaveError("wrong-store", message);
@@ -57,10 +65,14 @@ export function storeFor({ current, former }: Lineage, name: string, formerly: r
   return { name, prefix: formerly.length === 0 ? "" : `${name}/` };
 }
 
-/** Records an agent that has opened. Only now does its predecessor end. */
+/**
+ * Returns the lineage after an agent has opened successfully. Only at this point does its predecessor become a former
+ * agent.
+ */
 export function withOpened(lineage: Lineage, opened: NamedStore, now: number): Lineage {
   const { current, former, formerStores } = lineage;
-  // An agent that has never got its name has left a store too.
+  // Even without a current agent there may be an unprefixed store, left by an agent that never managed to register its
+  // name.
   const prefix = current?.prefix ?? "";
   if (prefix === opened.prefix) return { ...lineage, current: opened };
   return {
@@ -70,7 +82,10 @@ export function withOpened(lineage: Lineage, opened: NamedStore, now: number): L
   };
 }
 
-/** When the oldest former store is to be deleted. It goes at once if the successor needs its room. */
+/**
+ * Returns when the oldest former agent's store should be deleted, which is immediately if the successor needs the
+ * space.
+ */
 export function deletionDueAt({ formerStores: [oldest] }: Lineage, objectBytes: number): number {
   if (oldest === undefined) return Infinity;
   return isCrowded(objectBytes) ? 0 : oldest.since + FORMER_STORE_MS;
@@ -81,7 +96,10 @@ export const withoutOldestStore = (lineage: Lineage): Lineage => ({
   formerStores: lineage.formerStores.slice(1),
 });
 
-/** After a restore, the Registry has the name, and no store has its key. */
+/**
+ * Creates the error for a name that the Registry has registered to a key that this object does not have, as can happen
+ * after a restore.
+ */
 export const nameTaken = (name: string, cause: unknown): ConclaveError =>
   new ConclaveError(
     "name-taken",

@@ -1,6 +1,7 @@
 /**
- * One conversation can be written in several ways, such as `agent:bob`, `group:bob` and `group:bob,alice`. This file gives each the
- * forms that the endpoint reports and that members share (the conversation specification, "Addresses and membership"). Does no I/O.
+ * Parses and normalises conversation addresses. One conversation can be written in several ways, such as `agent:bob`,
+ * `group:bob` and `group:bob,alice`, and each is converted to the form that the endpoint reports and the form that
+ * members share (the conversation specification, "Addresses and membership"). Does no I/O.
  */
 import { canonicalAddress, isAgentName, namesIn } from "../../rules/addresses.js";
 import { ConclaveError } from "../../rules/errors.js";
@@ -11,36 +12,44 @@ const MEMBERS_MAX = 32;
 
 export const isGroup = (address: string): address is GroupAddress => address.startsWith("group:");
 
-/** The agents that an address spells out. */
+/** Returns the agents that an address lists explicitly. */
 export const agentsIn = (address: Address): AgentAddress[] => namesIn(address).map((name) => `agent:${name}` as const);
 
-/** Every member of the conversation at an address, sorted. */
+/** Returns all members of the conversation at an address, including `own`, in sorted order. */
 export const membersOf = (address: Address, own: AgentAddress): AgentAddress[] =>
   [...new Set([own, ...agentsIn(address)])].sort();
 
 export const groupOf = (agents: readonly AgentAddress[]): GroupAddress => `group:${agents.flatMap(namesIn).join()}`;
 
-/** Both forms of the conversation at an address, however that is written. */
+/** Returns a conversation's canonical and shared addresses, given any spelling of its address. */
 export function addressesOf(written: Address, own: AgentAddress): ConversationAddresses {
   return { address: canonicalAddress(written, own), sharedAddress: groupOf(membersOf(written, own)) };
 }
 
-/** @throws {@link ConclaveError} `invalid-address` unless there are 2 to 32 members, with the own agent. */
+/**
+ * Checks a conversation's member count, which includes the local agent.
+ *
+ * @throws {@link ConclaveError} `invalid-address` unless there are 2 to 32 members.
+ */
 export function checkSize(members: number): void {
   if (members < 2) throw new ConclaveError("invalid-address", "a conversation needs a member besides yourself");
   if (members > MEMBERS_MAX)
     throw new ConclaveError("invalid-address", `a conversation has at most ${MEMBERS_MAX} members, and not ${members}`);
 }
 
-/** Whether a value is `agent:` and a name that the Registry can give. */
+/** Returns whether a value is `agent:` followed by a valid agent name. */
 export const isAgentAddress = (value: unknown): value is AgentAddress =>
   typeof value === "string" && value.startsWith("agent:") && isAgentName(value.slice("agent:".length));
 
-/** Shows a caller's mistake in an error, at a bounded length. */
+/** Formats an invalid argument for an error message, truncating long strings. */
 export const quoted = (value: unknown): string =>
   typeof value === "string" ? JSON.stringify(value.slice(0, 64)) : `a value of the type ${typeof value}`;
 
-/** @throws {@link ConclaveError} `invalid-address` */
+/**
+ * Validates a conversation address, and returns it unchanged.
+ *
+ * @throws {@link ConclaveError} `invalid-address`
+ */
 export function parseAddress(value: unknown, own: AgentAddress): Address {
   if (!isAgentAddress(value) && !(typeof value === "string" && isGroup(value))) {
     const advice = "Use `agent:NAME` or `group:NAME,NAME`. For users, `addressWith` finds the address";

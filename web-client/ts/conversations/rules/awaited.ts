@@ -1,36 +1,48 @@
 /**
- * The engine decides whom a conversation awaits (`Endpoint.awaited`). But every post waits for a moment, and the engine knows nothing of
- * retired devices. So this file decides when a view asks it, and which names the view shows. Does no I/O.
+ * Decides when a view asks the engine which members a conversation is waiting for (`Endpoint.awaited`), and which of
+ * them it shows. The engine's result needs filtering, because every post waits briefly and the engine does not know
+ * about retired devices. Does no I/O.
  */
 import type { Wait } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { MemberFacts } from "./membership.js";
 
-/** A member that is online certifies a post within this time. */
+/**
+ * How long a post may wait before a view shows who it is waiting for. Online members certify a post within this time.
+ */
 const GRACE_MS = 5_000;
 
-/** The time in which a view shows no wait. It begins again with each certified post, so nobody is named while a backlog is certified. */
+/**
+ * The period before a view shows that a conversation is waiting for members. It restarts with each certified post, so
+ * that no member is singled out while a backlog is being certified.
+ */
 export class GracePeriod {
   #state:
     | { readonly kind: "unknown" | "idle" }
     | { readonly kind: "waiting"; readonly total: number; readonly since: number } = { kind: "unknown" };
 
-  /** Whether the view has not seen the wait begin. Then `remainingMs` needs the backend's time, because a visit can be very short. */
+  /**
+   * Whether the view missed the start of the wait. If so, pass the backend's start time to `remainingMs`, because the
+   * user's visit may be shorter than the grace period.
+   */
   get needsStart(): boolean {
     return this.#state.kind === "unknown";
   }
 
-  /** The view has not followed the conversation up to now. */
+  /** Marks the start of the wait as unknown, because the view has not been following the conversation continuously. */
   reset(): void {
     this.#state = { kind: "unknown" };
   }
 
-  /** Nothing waits. */
+  /** Records that the conversation is no longer waiting for anything. */
   end(): void {
     this.#state = { kind: "idle" };
   }
 
-  /** Notes that something waits behind `total` certified posts, since `start` if that is news. Returns 0 once the period is over. */
+  /**
+   * Records that the conversation is waiting after `total` certified posts, and returns the time left in the grace
+   * period, or 0 once it is over. `start` is used only if the wait is new.
+   */
   remainingMs(total: number, now: number, start = now): number {
     const known = this.#state.kind === "waiting" && this.#state.total === total ? this.#state.since : start;
     // The clock may have been set back.
@@ -41,8 +53,8 @@ export class GracePeriod {
 }
 
 /**
- * Leaves out retired devices, because they do not come back. One that alone holds up a proposed post stays: otherwise its user could stop
- * the conversation, and hide by signing out.
+ * Returns the awaited members to display, omitting retired devices because they never come back. They are kept if they
+ * alone are blocking a proposed post, since a user could otherwise stall the conversation and hide that by signing out.
  */
 export function shownAsAwaited(wait: Wait, members: readonly MemberFacts[]): readonly AgentAddress[] {
   const inUse = wait.members.filter((one) => members.find(({ agent }) => agent === one)?.device !== "retired");

@@ -1,4 +1,4 @@
-// Why the rows of a view have a gap.
+// Tests how the cause of a gap in a view's rows is determined.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

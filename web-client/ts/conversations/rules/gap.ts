@@ -1,6 +1,6 @@
 /**
- * A post that is written below a gap in the rows gets a note, so a page must tell the user how to close the gap. This
- * file finds unread posts that are *buried* in an older page, and names the cause of a gap. Does no I/O.
+ * Determines the cause of a gap in a view's rows, and finds unread posts that are *buried* in an older page. A post
+ * written below a gap is marked with a note, so the page must tell the user how to close the gap. Does no I/O.
  */
 import type { MemberFacts } from "./membership.js";
 import type { ConversationSnapshot, Row } from "./types.js";
@@ -17,7 +17,10 @@ interface Loaded<Delivery extends Arrival = Arrival> {
   readonly allDeliveries: readonly Delivery[];
 }
 
-/** Returns the first post that is unread or from a `held` device, if it lies above the loaded `entries`. */
+/**
+ * Returns the first post that is unread or from a `held` (not yet accepted) device, if it is older than the loaded
+ * `entries`.
+ */
 export function buriedOf<Delivery extends Arrival>(
   loaded: Loaded<Delivery>,
   held = heldOf(loaded.members),
@@ -27,7 +30,8 @@ export function buriedOf<Delivery extends Arrival>(
   const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author));
   if (first === undefined || entries.findLast(({ hash }) => hash === first.hash)) return undefined;
   if (!hasNewer) return first;
-  // A delivery has no position, so only a later one among the entries shows that it is above them.
+  // Deliveries have no position, so `first` is only known to precede the entries if a later unread delivery is among
+  // them.
   const hashes = new Set(entries.map(({ hash }) => hash));
   return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
 }
@@ -36,6 +40,6 @@ export function buriedOf<Delivery extends Arrival>(
 export function gapOf(loaded: Loaded & { readonly buried: Arrival | undefined }): ConversationSnapshot["gap"] {
   if (loaded.buried === undefined && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
   if (buriedOf(loaded, []) !== undefined) return "unread";
-  // Neither an older page nor time closes the gap that a new device's posts leave.
+  // A gap left by an unaccepted device's posts is not closed by waiting or by loading an older page.
   return heldOf(loaded.members).length === 0 && loaded.preview.length > 0 ? "loading" : "hidden";
 }

@@ -1,18 +1,20 @@
 /**
- * Each section of the list has the newest first, and must be sorted without reading every history. So each conversation has one stored
- * `Latest`. These rules compute it, and choose the post that the list shows. Does no I/O.
+ * The rules for sorting the conversation list and choosing the post shown for each conversation. Each section is sorted
+ * newest first, and to avoid reading every history, each conversation has a stored sort position (`Latest`). Does no
+ * I/O.
  *
- * A conversation is placed at the time when the backend got its newest post. If that is not known, the author's date counts, but not later
- * than the moment when the list first had that post. So no author can stay on top, and marking a post as read moves nothing.
+ * A conversation is sorted by the time at which its newest post reached the backend. If that is unknown, the author's
+ * timestamp is used, capped at the time when the list first saw the post. An author therefore cannot keep a
+ * conversation at the top, and marking a post as read does not change the order.
  */
 import type { ConversationSummary, RowHeader } from "./types.js";
 
-/** The two parts of the list, in their order. */
+/** The two sections of the conversation list, in display order. */
 export type Section = "known" | "strangers";
 
 type Summaries = readonly ConversationSummary[];
 
-/** The first `limit` lines of each section. */
+/** Splits conversation summaries into sections, keeping the first `limit` of each. */
 export function sectionsOf(lines: Summaries, limit: number): Record<Section, Summaries> {
   return {
     known: lines.filter(({ isFromStranger }) => !isFromStranger).slice(0, limit),
@@ -20,15 +22,19 @@ export function sectionsOf(lines: Summaries, limit: number): Record<Section, Sum
   };
 }
 
-/** `strangers` was read earlier, so it may still have a line that is known by now. */
+/**
+ * Concatenates the two sections without duplicates. `strangers` was read earlier, so it may still contain a
+ * conversation that has since become known.
+ */
 export function joinSections(known: Summaries, strangers: Summaries): Summaries {
   const listed = new Set(known.map(({ address }) => address));
   return [...known, ...strangers.filter(({ address }) => !listed.has(address))];
 }
 
 /**
- * The post that the list shows. An uncertified post stands last for as long as its author is away, also while a larger group certifies
- * later posts. So it must be dated between the last certified post and now.
+ * Returns the post that the list shows for a conversation. An uncertified post stays at the end for as long as its
+ * author is offline, even while a larger group certifies later posts, so it is chosen only if it is dated between the
+ * last certified post and now.
  */
 export function lastOf(rows: readonly RowHeader[], now: number): RowHeader | undefined {
   const certified = rows.findLast(({ status }) => status === "certified");
@@ -38,21 +44,23 @@ export function lastOf(rows: readonly RowHeader[], now: number): RowHeader | und
   return rows.findLast((row) => row === certified || isLater(row));
 }
 
-/** Whether these last rows are enough for {@link lastOf}. */
+/** Returns whether these trailing rows are enough for {@link lastOf} to choose a post. */
 export const decidesLast = ({ rows, hasOlder }: { rows: readonly RowHeader[]; hasOlder: boolean }): boolean =>
   !hasOlder || rows.some(({ status }) => status === "certified");
 
-/** A conversation's position in the list. */
+/** A conversation's sort position in the list. */
 export interface Latest {
-  /** How many posts were certified when this was computed. With another number, it is out of date. */
+  /**
+   * The number of certified posts when this position was computed. The position is stale if that number has changed.
+   */
   readonly posts: number;
-  /** The hash of the post that {@link lastOf} has chosen; `null` if none was found. */
+  /** The hash of the post chosen by {@link lastOf}, or `null` if none was found. */
   readonly hash: string | null;
-  /** In milliseconds since the epoch; 0 without such a post. */
+  /** The time to sort by, in milliseconds since the epoch, or 0 if no post was found. */
   readonly time: number;
 }
 
-/** The position after a read has found `last`. Its time never goes back. */
+/** Returns a conversation's updated sort position, given its newest post `last`. The time never decreases. */
 export function latestAfter(
   before: Latest | undefined,
   last: Pick<RowHeader, "hash" | "at" | "receivedAt"> | undefined,
@@ -64,11 +72,17 @@ export function latestAfter(
   return { posts, hash: last.hash, time: Math.max(time, Math.min(last.receivedAt ?? last.at ?? now, now)) };
 }
 
-/** Whether a later read of `last` gives this position's time again. It does not if the list's own clock, or an earlier post, has decided. */
+/**
+ * Returns whether this sort position's time could be recomputed from `last` alone. It cannot if the time came from the
+ * local clock or from an earlier post.
+ */
 export function isReproducible({ time }: Latest, last: Pick<RowHeader, "at" | "receivedAt"> | undefined): boolean {
   return last?.receivedAt === undefined ? last?.at === time : last.receivedAt >= time;
 }
 
-/** A conversation without a post comes first while it is an invitation, and last otherwise. */
+/**
+ * Returns the time by which a conversation is sorted. One without posts comes first while it is an invitation, and last
+ * otherwise.
+ */
 export const sortingTime = (latest: Latest | undefined, isInvitation: boolean): number =>
   latest?.time || (isInvitation ? Number.MAX_SAFE_INTEGER : 0);

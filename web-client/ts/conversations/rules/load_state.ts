@@ -1,13 +1,19 @@
-/** A page must be able to tell a wait from a failure. So every live value and every hook that follows one has these two fields. */
+/**
+ * The loading and error fields shared by every live value and by the hooks that subscribe to one. They let a page
+ * distinguish a pending load from a failure.
+ */
 import type { ConclaveError } from "../../rules/errors.js";
 
-/** Whether a snapshot is current. */
+/** The fields of a snapshot that indicate whether it is up to date. */
 export interface LoadState {
-  /** `true` until the store has been read once, or there is an `error`. */
+  /**
+   * Whether the first read of the store is still pending. Becomes `false` once that read completes or `error` is set.
+   */
   readonly isLoading: boolean;
   /**
-   * Why the snapshot is not current: the endpoint could not be opened, has failed or has no room, or the last read has failed. After a
-   * failed read, and while there is no room, the other fields are those of the read before. The next read that succeeds clears it.
+   * The reason why the snapshot is out of date: the endpoint could not be opened, has failed or has run out of storage
+   * space, or the last read failed. After a failed read, and while storage is full, the other fields keep their values
+   * from the previous read. The next successful read clears the error.
    */
   readonly error: ConclaveError | undefined;
 }

@@ -1,4 +1,7 @@
-/** A page renders before the store is read, and a server has no store. Both show these snapshots. */
+/**
+ * Placeholder snapshots for rendering before the store has been read, and for server-side rendering, where there is no
+ * store.
+ */
 import type { ConversationSnapshot, ConversationsSnapshot } from "./types.js";
 
 export const LOADING_LIST: ConversationsSnapshot = {

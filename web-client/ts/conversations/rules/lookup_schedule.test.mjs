@@ -1,4 +1,4 @@
-// When an open view polls the Registry for its members' devices.
+// Tests when an open view polls the Registry for its members' devices.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { LookupSchedule } from "./lookup_schedule.ts";
 
 const MINUTE = 60_000;
 
-/** Returns the pauses before the first `count` polls, in minutes. */
+/** Returns the delay before each of the first `count` polls, in minutes. */
 function pausesOf(wait, count) {
   const schedule = new LookupSchedule(0);
   let now = 0;

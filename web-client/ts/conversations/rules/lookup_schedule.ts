@@ -1,28 +1,38 @@
 /**
- * No event reports that another member has retired a device or moved to a new one, so an open view polls the Registry. This
- * file decides when. The polls back off exponentially and do not depend on incoming posts: if every reader looked up every
- * member for each post, the lookups would grow with the square of the group's size. Does no I/O.
+ * Decides when an open view polls the Registry. Polling is necessary because no event reports that another member has
+ * retired a device or moved to a new one. The polls back off exponentially and are independent of incoming posts: if
+ * every reader looked up every member for each post, the number of lookups would be quadratic in the size of the group.
+ * Does no I/O.
  */
 import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
 import { DAY_MS, HOUR_MS } from "../../rules/util/time.js";
 
-/** What the conversation's uncertified posts are waiting for. `first-post` and `post` both mean a wait for a user's device. */
+/**
+ * What the conversation's uncertified posts are waiting for. `first-post` and `post` both mean that a user's device is
+ * awaited, for the conversation's first post or for a later one.
+ */
 export type DeviceWait = "none" | "first-post" | "post";
 
-/** The pause between two polls, as a share of the time since the view opened or the wait began, and its upper bound. */
+/**
+ * The backoff for each kind of wait. The pause between polls is `ratio` times the time since the view opened or the
+ * wait started, capped at `pauseMsMax`.
+ */
 const BACKOFF = {
   none: { ratio: 1, pauseMsMax: DAY_MS },
   "first-post": { ratio: 0.25, pauseMsMax: HOUR_MS },
   post: { ratio: 1, pauseMsMax: HOUR_MS },
 } as const satisfies Record<DeviceWait, unknown>;
 
-/** The polls of one view, from the moment it opens. All times are milliseconds on a monotonic clock. */
+/**
+ * The schedule on which one view polls the Registry, starting when the view opens. All times are milliseconds on a
+ * monotonic clock.
+ */
 export class LookupSchedule {
   readonly #openedAt: number;
   /** When the members were last looked up, or would have been if the endpoint had been online. */
   #polledAt: number;
   #waitingSince: number | undefined;
-  /** When the next pause ends, according to the last call of `plan`. */
+  /** When the pause before the next poll ends, as computed by the last call to `plan`. */
   #pauseEndsAt = Infinity;
   #isDue = false;
 
@@ -31,24 +41,30 @@ export class LookupSchedule {
     this.#polledAt = openedAt;
   }
 
-  /** Whether a poll should be made. It stays due until `noteLookup`, so a poll that falls into an offline period is not lost. */
+  /**
+   * Whether a poll is due. Stays `true` until `noteLookup` is called, so a poll that falls due while the endpoint is
+   * offline is not lost.
+   */
   get isDue(): boolean {
     return this.#isDue;
   }
 
-  /** Makes a poll due if the pause has ended. The next pause starts now even if that poll has to wait. */
+  /**
+   * Marks a poll as due if the current pause has ended. The next pause starts immediately, even if the poll itself is
+   * delayed.
+   */
   advance(now: number): void {
     if (now < this.#pauseEndsAt) return;
     this.#restart(now);
     this.#isDue = true;
   }
 
-  /** Makes a poll due before the pause has ended. */
+  /** Marks a poll as due without waiting for the current pause to end. */
   expedite(): void {
     this.#isDue = true;
   }
 
-  /** Records a poll, or another lookup of all members, which makes one unnecessary. */
+  /** Records that all members have been looked up, whether by a poll or for another reason, and restarts the pause. */
   noteLookup(now: number): void {
     this.#restart(now);
     this.#isDue = false;

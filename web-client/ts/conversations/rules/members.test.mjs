@@ -1,4 +1,5 @@
-// Who is in a conversation: its address, whether this device is a member, when it has ended, and for whom it waits.
+// Tests the membership rules: a conversation's address, whether this device is a member, when the conversation has
+// ended, and which members it is waiting for.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -111,6 +112,6 @@ test("a group names a move only if the other members cannot end the wait", () =>
   assert.deepEqual(movesOf({ moved: "bc" }), ["b", "c"]);
   assert.deepEqual(movesOf({ moved: "b", posts: 0 }), ["b"]);
   assert.deepEqual(movesOf({ moved: "b", awaited: "bc", retired: "d" }), ["b"]);
-  // Nobody can sign in an author's place.
+  // When only one member is awaited, such as a post's author, no other member can sign in its place.
   assert.deepEqual(movesOf({ moved: "bc", awaited: "b" }), ["b"]);
 });

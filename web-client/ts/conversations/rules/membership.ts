@@ -1,16 +1,17 @@
 /**
- * A conversation's members are fixed devices, while people come and go with theirs. This file decides what that means for one
- * device: whether it is a member, and whether retirements have ended the conversation. Does no I/O.
+ * Decides whether a device is a member of a conversation, and whether retired devices have ended that conversation.
+ * These questions arise because a conversation's members are a fixed set of devices, whereas users add and retire
+ * devices over time. Does no I/O.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, Party, UserAddress } from "../../rules/types.js";
 import { agentsIn, isGroup } from "./address.js";
 import type { ConversationMember } from "./types.js";
 
-/** What the stored device lists say about a member. */
+/** The fields of a member that can be derived from the stored device lists. */
 export type MemberFacts = Omit<ConversationMember, "isAwaited" | "movedTo">;
 
-/** The endpoint that shows the conversation. */
+/** The identity of the local endpoint, from whose point of view the conversation is shown. */
 export interface Viewer {
   readonly address: AgentAddress;
   readonly user: UserAddress | undefined;
@@ -18,28 +19,34 @@ export interface Viewer {
 
 export const partyOfMember = ({ agent, user }: MemberFacts): Party => user ?? agent;
 
-/** A user with two devices among the members counts once. */
+/**
+ * Returns the distinct parties (users, or agents without a user) among `members`. A user with several member devices
+ * appears once.
+ */
 export const partiesOf = (members: readonly MemberFacts[]): Party[] => [...new Set(members.map(partyOfMember))];
 
-/** Whether a member is the viewer, or another device of its user. */
+/** Returns whether a member is the viewer or another device of the viewer's user. */
 export const isOwn = ({ agent, user }: MemberFacts, viewer: Viewer): boolean =>
   agent === viewer.address || (user !== undefined && user === viewer.user);
 
 /**
- * Whether a device has opened a `group:` that does not name it. The specification then adds the device's name. So a phone that
- * opens its laptop's link would begin a new, larger group.
+ * Returns whether the viewer is a device and `written` is a `group:` address that does not include it. The
+ * specification adds the local name to such an address, so a phone that opened a link from the user's laptop would
+ * start a new, larger group.
  */
 export const omitsDevice = (written: Address, viewer: Viewer): boolean =>
   viewer.user !== undefined && isGroup(written) && !agentsIn(written).includes(viewer.address);
 
 /**
- * `written` is the address as the app gave it.
+ * Checks that the viewer may open the conversation at `written`, the address as the app passed it.
  *
- * @throws {@link ConclaveError} `not-a-member`, `foreign-group`, or `invalid-address` if all members are the own user's.
+ * @throws {@link ConclaveError} `not-a-member`, `foreign-group`, or `invalid-address` if all members are devices of the
+ *   viewer's user.
  */
 export function checkMembership(written: Address, members: readonly MemberFacts[], viewer: Viewer): void {
   const sibling = members.find((member) => member.agent !== viewer.address && isOwn(member, viewer));
-  // One name alone is no link: it stands for the conversation with that agent.
+  // A group address with a single name is not a link to somebody else's group: it means the conversation with that
+  // agent.
   if (sibling === undefined && omitsDevice(written, viewer) && agentsIn(written).length > 1)
     throw new ConclaveError("foreign-group", "this group does not name this device. To begin one, use `addressWith`");
   if (sibling === undefined) return;
@@ -49,17 +56,20 @@ export function checkMembership(written: Address, members: readonly MemberFacts[
     throw new ConclaveError("invalid-address", `a conversation needs a member besides the devices of ${viewer.user}`);
 }
 
-/** How many members must sign the next post. The first needs all of them. */
+/** Returns how many members must sign the next post: all of them for the first post, and a quorum after that. */
 export const signersNeeded = (members: number, isFirst: boolean): number =>
   isFirst ? members : members - Math.floor((members - 1) / 3);
 
-/** Whether too few members are left to certify a post. */
+/** Returns whether so many members are retired that no further post can be certified. */
 const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
   members - retired < signersNeeded(members, posts === 0);
 
 const describe = ({ agent, user }: MemberFacts): string => (user === undefined ? agent : `${agent} of ${user}`);
 
-/** Returns why this agent will never see another post certified, or `undefined`. `posts` is the number of certified posts. */
+/**
+ * Returns an error that explains why the agent `own` will never see another post certified, or `undefined` if the
+ * conversation can continue. `posts` is the number of certified posts.
+ */
 export function endingOf(members: readonly MemberFacts[], own: AgentAddress, posts: number): ConclaveError | undefined {
   const retired = members.filter(({ device }) => device === "retired");
   if (retired.some(({ agent }) => agent === own))

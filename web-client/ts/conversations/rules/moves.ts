@@ -1,6 +1,7 @@
 /**
- * A post goes to one device of each user, and she may never open that device again. But people also glance at a phone and return to their
- * laptop. This file decides when a member counts as *moved*, and who is in the conversation that follows. Does no I/O.
+ * Decides when a member counts as having *moved* to another device, and who belongs in the replacement conversation. A
+ * post goes to one device of each user, who may never open that device again. However, users also glance at a phone and
+ * then return to their laptop, so using another device is not always a move. Does no I/O.
  */
 import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
@@ -9,15 +10,17 @@ import { signersNeeded } from "./membership.js";
 import type { ConversationMember, ConversationSummary } from "./types.js";
 
 /**
- * Whether a post has waited long enough to name an awaited user's other device. A new conversation would split a history of certified
- * `posts`, so only a first post gets that at once. A wait without a date counts as old.
+ * Returns whether a post has been waiting long enough to point out that an awaited user has switched devices. Starting
+ * a new conversation would split the history of `posts` certified posts, so only a first post qualifies immediately. A
+ * wait with an unknown start time counts as long enough.
  */
 export const showsMoves = (posts: number, since: number | undefined, now: number): boolean =>
   posts === 0 || since === undefined || now - since >= HOUR_MS;
 
 /**
- * Gives each awaited member its user's `later` device, unless other members can end the wait. In a large group, somebody has always just
- * used a phone, and that is no reason to split its history.
+ * Sets `movedTo` on each awaited member whose user has a more recently used device in `later`, unless the remaining
+ * members can end the wait. In a large group, somebody has always just used a phone, which is no reason to split the
+ * history.
  */
 export function withMoves(
   members: ConversationMember[],
@@ -33,13 +36,21 @@ export function withMoves(
   return hasQuorum && staying.some(({ isAwaited }) => isAwaited) ? members : marked;
 }
 
-/** What to pass to `addressWith`. Only a member who has moved or is retired gets another device. An erased user has none. */
+/**
+ * Returns the members to pass to `addressWith` for a replacement conversation. A member that has moved or is retired is
+ * replaced by its user, and the rest keep their device. Returns `undefined` if a member to be replaced has no user,
+ * because that user was erased.
+ */
 export function nextMembersOf(members: readonly ConversationMember[]): Party[] | undefined {
   const next = members.map(({ agent, user, device, movedTo }) => (movedTo || device === "retired" ? user : agent));
   return next.every((party) => party !== undefined) ? next : undefined;
 }
 
-/** Whether a line needs a mark that tells it from another with the same people. A single line gets none, or each glance would mark it. */
+/**
+ * Returns whether an entry in the conversation list should be labelled as using an earlier device, to distinguish it
+ * from another active conversation with the same people. An entry without such a counterpart is never labelled, because
+ * a mere glance at another device would trigger the label.
+ */
 export function isEarlierLine(line: ConversationSummary, lines: readonly ConversationSummary[]): boolean {
   const hasSameMembers = ({ members }: ConversationSummary): boolean =>
     members.length === line.members.length && members.every((party) => line.members.includes(party));

@@ -1,27 +1,34 @@
 /**
- * A person presses Send and closes her laptop. The others can read her post, but often they cannot certify it until she returns. This file
- * decides when that is so. Does no I/O.
+ * Decides whether a post cannot be certified until its author is back online. If a user presses Send and closes the
+ * laptop, the other members can read the post, but often cannot certify it. Does no I/O.
  */
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { MemberFacts } from "./membership.js";
 import type { RowHeader } from "./types.js";
 
-/** Whether all the other members together could not certify a post, by the signatures and votes that this device has. */
+/**
+ * Returns whether the other members are unable to certify `post` without its author, judging by the signatures and
+ * votes that this device has.
+ */
 export function needsAuthor(post: PostEvent, members: readonly MemberFacts[]): boolean {
   const { stage, author, signedBy, storedBy, votesNeeded, isSigning } = post;
-  // Only the author can propose a post, and only after the one before it is certified. No quorum counts without her signature.
+  // Only the author can propose a post, and only after the previous post is certified. Every quorum must also include
+  // the author's signature.
   if (stage === "recorded" || stage === "sent" || !signedBy.includes(author)) return true;
-  // The author's own device lists its signature before the others can have it.
+  // The author's device lists its own signature before that signature has been published to the other members.
   if (isSigning) return true;
-  // She can vote only after the others have signed. Two or three members need every vote.
+  // The author can vote only after the other members have signed. With two or three members, every vote is required.
   const voters = members.filter(
     ({ agent, device }) => storedBy.includes(agent) || (agent !== author && device !== "retired"),
   );
   return voters.length < votesNeeded;
 }
 
-/** Whether a retired device has proposed a post and not signed it. No later post can pass that one. */
+/**
+ * Returns whether the conversation is stuck on a post that a retired device proposed but never signed. No later post
+ * can overtake such a post.
+ */
 export function isStopped(rows: readonly RowHeader[], members: readonly MemberFacts[]): boolean {
   return rows.some(
     ({ author, progress }) =>
@@ -31,7 +38,7 @@ export function isStopped(rows: readonly RowHeader[], members: readonly MemberFa
   );
 }
 
-/** The posts for which the device `own` should come online again, oldest first. */
+/** Returns the posts that cannot be certified until their author, the device `own`, is back online, oldest first. */
 export function postsNeeding(
   own: AgentAddress | undefined,
   rows: readonly RowHeader[],

@@ -1,4 +1,5 @@
-// A view notices whatever a liar changes among the posts that it has shown, and nothing that an honest member does.
+// Tests that a view detects every change that a dishonest author makes to posts it has already shown, and never flags
+// an honest member.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,13 +8,18 @@ import { Recollection } from "./recollection.ts";
 import { contextOf } from "./shown.ts";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
-/** In "b1'", the letter is the author, and the prime is another text under the id "b1". */
+/**
+ * Creates a post from shorthand such as "b1'". The letter is the author, and a prime denotes different text under the
+ * same post id, "b1".
+ */
 const postOf = (hash) => ({ author: hash[0], postId: hash.replaceAll("'", ""), hash });
 const postsOf = (text = "") => text.split(" ").filter(Boolean).map(postOf);
 const reloaded = ({ entries }) => new Recollection(JSON.parse(JSON.stringify(entries)));
 const many = (author, length) => Array.from({ length }, (_, at) => author + at).join(" ");
 
-/** A screen is "certified | pending | preview". */
+/**
+ * Returns the recollection `before` after it has seen `screen`, a string of the form "certified | pending | preview".
+ */
 function show(before, screen) {
   const [certified, pending = [], preview = []] = screen.split("|").map(postsOf);
   let after = before;
@@ -21,12 +27,12 @@ function show(before, screen) {
   return after.show({ total: certified.length, pending, preview });
 }
 
-/** Each screen is another visit. */
+/** Returns the recollection that results from showing each screen in a separate visit, with a reload after each. */
 const visit = (...screens) => screens.reduce((before, screen) => reloaded(show(before, screen)), new Recollection());
 const discrepanciesOn = (screen, recollection) => recollection.discrepanciesWith(postsOf(screen.replaceAll("|", " ")));
 const NO_ROWS = { own: "a", reached: [], present: [], earlier: [] };
 
-/** What the recollection adds to the context of a post that is sent after these visits. */
+/** Returns the context fields that the recollection contributes to a post sent after one visit to each of `screens`. */
 function admissionAfter(...screens) {
   const { otherPosts, meanwhile } = contextOf({ ...NO_ROWS, ...discrepanciesOn(screens.at(-1), visit(...screens)) });
   if (otherPosts) return { otherPosts };

@@ -1,69 +1,89 @@
 /**
- * A user may answer tomorrow what the chat showed today. Until they are certified, a dishonest author can replace or
- * reorder posts, or insert another above them, and the user may not notice. A "yes" would then be signed as an answer
- * to posts that the user never read.
+ * Detects changes to uncertified posts that a view has already shown. A user may reply tomorrow to what the chat showed
+ * today, and until posts are certified, a dishonest author can replace them, reorder them or insert another above them
+ * without the user noticing. A "yes" would then be signed as a reply to posts that the user never read.
  *
- * So a view keeps a *recollection*: a stored memory of the uncertified posts that it has shown (decision 0090). An
- * honest author causes no warning, so every row counts, read or not. Does no I/O. Start at `Recollection.show`.
+ * Each view therefore keeps a *recollection*: a persistent record of the uncertified posts that it has shown (decision
+ * 0090). An honest author never triggers a warning, so every row is recorded, whether or not the user has read it. Does
+ * no I/O. Start at `Recollection.show`.
  */
 import type { AgentAddress, Post } from "../../rules/types.js";
 import { memoized } from "../../rules/util/memoized.js";
 import { keyOf } from "./rows.js";
 
-/** The entries are one stored value. This is room for about 1,000 uncertified posts. */
+/**
+ * The maximum length of a recollection's entries as JSON, which are stored as a single value. Enough for about 1,000
+ * uncertified posts.
+ */
 const JSON_LENGTH_MAX = 120_000;
 
-/** One changed row is enough for the warning and the mark. */
+/**
+ * The maximum number of changed rows to remember. One is already enough to warn the user and to mark their next post.
+ */
 const CHANGED_MAX = 32;
 
-/** Among four or more, later posts overtake an absent author's. Its entry is stored again only after this many. */
+/**
+ * How many history positions an entry may advance before it is written to the store again. With four or more members,
+ * later posts keep overtaking those of an absent author, which would otherwise cost one write per post.
+ */
 const POSITIONS_PER_WRITE = 64;
 
 type PostIdentity = Pick<Post, "author" | "postId" | "hash">;
 
-/** Uncertified posts of one author, in the order of their rows. */
+/** The uncertified posts of one author that a view has shown, in display order. */
 interface Sequence {
-  /** `pending` posts must be the author's very next ones. A `preview` can leave out posts, so others may come before and between them. */
+  /**
+   * How strictly the posts must match the history. `pending` posts must be exactly the author's next posts. A `preview`
+   * can omit posts, so other posts by the author may appear before and between them.
+   */
   readonly kind: "pending" | "preview";
   readonly author: AgentAddress;
-  /** The history is compared up to this position. */
+  /** The first history position that has not yet been compared with this sequence. */
   readonly start: number;
   readonly posts: readonly Omit<PostIdentity, "author">[];
 }
 
-/** Each entry is true by itself, so the entries of several tabs can be merged. */
+/** One fact about what a view has shown. Each entry is valid on its own, so entries from several tabs can be merged. */
 export type RecollectionEntry =
   | Sequence
-  /** The row with this key stands where another post was shown. */
+  /** The row with this key has taken the place of a different post that was shown earlier. */
   | { readonly kind: "changed"; readonly key: string }
-  /** An invitation has shown this excerpt of its first post. */
+  /** An invitation displayed `text` as the excerpt of the conversation's first post. */
   | { readonly kind: "invitation"; readonly text: string };
 
-/** The end of a conversation, as a view is about to show it. */
+/** The uncertified posts at the end of a conversation, as a view is about to show them. */
 export interface Tail<P = PostIdentity> {
-  /** How many posts are certified. */
+  /** The number of certified posts. */
   readonly total: number;
-  /** The others' uncertified posts that have a row. */
+  /** The other members' uncertified posts that are shown as rows. */
   readonly pending: readonly P[];
   readonly preview: readonly P[];
 }
 
-/** How the posts that were shown earlier differ from the present rows. */
+/** The differences between the posts that a view showed earlier and its current rows. */
 export interface Discrepancies {
-  /** See `Recollection.changed`. */
+  /** The keys of the rows that have taken the place of different posts shown earlier. See `Recollection.changed`. */
   readonly changed: readonly string[];
-  /** The hashes of the uncertified posts that had a row, and have none now. They may still arrive. */
+  /**
+   * The hashes of uncertified posts that were shown earlier but currently have no row. These posts may still arrive.
+   */
   readonly absent: readonly string[];
 }
 
 const isSequence = (entry: RecollectionEntry): entry is Sequence => "posts" in entry;
 const isInvitation = (entry: RecollectionEntry) => entry.kind === "invitation";
 const changed = (post: PostIdentity): RecollectionEntry => ({ kind: "changed", key: keyOf(post) });
-/** One read of a view makes several values of mostly the same entries. */
+/**
+ * Returns an entry's JSON, which serves as its id. Memoised because each read of a view creates several `Recollection`
+ * values that share most of their entries.
+ */
 const idOf = /* @__PURE__ */ memoized((entry: RecollectionEntry): string => JSON.stringify(entry));
 const hashesOf = ({ posts }: Sequence): string[] => posts.map(({ hash }) => hash);
 
-/** Returns what remains of a sequence after these posts, or entries for those that contradict it. */
+/**
+ * Matches `posts` against a remembered sequence. Returns the part of the sequence that is still outstanding, if any, or
+ * `changed` entries for the posts that contradict it.
+ */
 function compare(sequence: Sequence, posts: readonly PostIdentity[]): RecollectionEntry[] {
   const shown = new Map(sequence.posts.map(({ postId, hash }) => [postId, hash]));
   const authored = posts.filter(
@@ -76,11 +96,15 @@ function compare(sequence: Sequence, posts: readonly PostIdentity[]): Recollecti
   return [misplaced, ...replaced].map(changed);
 }
 
-/** Returns what remains of an entry once the pending rows have entries of their own. */
+/**
+ * Compares an existing entry with the pending rows, which are about to get entries of their own, and returns the
+ * entries that should replace it.
+ */
 function afterShowing(entry: RecollectionEntry, { total, pending }: Tail): RecollectionEntry[] {
   // Another tab may be ahead of this one.
   if (!isSequence(entry) || entry.start !== total) return [entry];
-  // A `pending` entry is kept whole, because its remainder would claim to be the author's very next posts.
+  // Keep a partly matched `pending` entry whole, because the remainder alone would wrongly claim to be the author's
+  // next posts.
   return compare(entry, pending).map((rest) => (rest.kind === "pending" ? entry : rest));
 }
 
@@ -96,7 +120,10 @@ function sequencesOf(kind: Sequence["kind"], start: number, posts: readonly Post
 const byId = (entries: readonly RecollectionEntry[]): Map<string, RecollectionEntry> =>
   new Map(entries.map((entry) => [idOf(entry), entry]));
 
-/** A flood must not make the view forget silently, so sequences that do not fit count as changed. */
+/**
+ * Indexes entries by id and enforces the size limits. If the entries do not fit, the sequences are converted to
+ * `changed` entries, so that a flood of posts cannot make the view silently forget what it has shown.
+ */
 function bounded(entries: readonly RecollectionEntry[]): Map<string, RecollectionEntry> {
   const all = [...byId(entries)];
   const changes = all.filter(([, { kind }]) => kind === "changed").slice(0, CHANGED_MAX);
@@ -106,7 +133,10 @@ function bounded(entries: readonly RecollectionEntry[]): Map<string, Recollectio
   return bounded(entries.flatMap((entry) => (isSequence(entry) ? givenUp(entry) : entry)));
 }
 
-/** Each change returns a new value. */
+/**
+ * A record of the uncertified posts that a view has shown, used to detect when their author changes them. Immutable:
+ * each update returns a new value.
+ */
 export class Recollection {
   readonly #entries: ReadonlyMap<string, RecollectionEntry>;
 
@@ -114,27 +144,27 @@ export class Recollection {
     this.#entries = bounded(entries);
   }
 
-  /** The form in which it is stored. */
+  /** The entries, in the form in which they are stored. */
   get entries(): RecollectionEntry[] {
     return [...this.#entries.values()];
   }
 
-  /** The first position that `pass` still needs; `Infinity` if it needs none. */
+  /** The first history position that must still be given to `pass`, or `Infinity` if there is nothing to compare. */
   get start(): number {
     return Math.min(...this.entries.filter(isSequence).map(({ start }) => start));
   }
 
-  /** The keys of the rows that stand where other posts were shown. */
+  /** The keys of the rows that have taken the place of different posts shown earlier. */
   get changed(): string[] {
     return this.entries.flatMap((entry) => (entry.kind === "changed" ? entry.key : []));
   }
 
-  /** The hashes of the posts that have had a row, and are not certified yet. */
+  /** The hashes of the posts that have been shown but are not yet certified. */
   get uncertified(): string[] {
     return this.entries.filter(isSequence).flatMap(hashesOf);
   }
 
-  /** Whether `compareFirstPost` has something to compare. */
+  /** Whether an invitation's excerpt is still waiting to be checked by `compareFirstPost`. */
   get awaitsFirstPost(): boolean {
     return this.entries.some(isInvitation);
   }
@@ -144,7 +174,10 @@ export class Recollection {
     return { changed: this.changed, absent: this.uncertified.filter((hash) => !present.has(hash)) };
   }
 
-  /** Compares the next certified posts, which begin at `start`. */
+  /**
+   * Compares the remembered posts with the next certified posts, which must start at position `start`, and returns the
+   * updated recollection.
+   */
   pass(certified: readonly PostIdentity[]): Recollection {
     const { start } = this;
     const end = start + certified.length;
@@ -156,7 +189,10 @@ export class Recollection {
     return new Recollection(passed);
   }
 
-  /** Compares the uncertified rows, and remembers them. `pass` must have had all certified posts. */
+  /**
+   * Compares the uncertified rows with those shown earlier, and records them. All certified posts must have been given
+   * to `pass` first.
+   */
   show(tail: Tail): Recollection {
     return new Recollection([
       ...this.entries.flatMap((entry) => afterShowing(entry, tail)),
@@ -165,19 +201,27 @@ export class Recollection {
     ]);
   }
 
-  /** Remembers the excerpt that an invitation shows. Two are enough, because no post can match both. */
+  /**
+   * Records the excerpt that an invitation displays. At most two excerpts are kept, because no post can match two
+   * different ones.
+   */
   showInvitation(text: string): Recollection {
     if (this.entries.filter(isInvitation).length >= 2) return this;
     return new Recollection([...this.entries, { kind: "invitation", text }]);
   }
 
-  /** Compares an invitation's excerpt with that of the others' first post. */
+  /**
+   * Compares the excerpts that invitations displayed with `text`, the excerpt of the first post by another member.
+   * Records `post` as changed if any of them differs.
+   */
   compareFirstPost(post: PostIdentity, text: string): Recollection {
     const rest = this.entries.filter((entry) => !isInvitation(entry) || entry.text !== text);
     return new Recollection(rest.map((entry) => (isInvitation(entry) ? changed(post) : entry)));
   }
 
-  /** Forgets the discrepancies that a sent post has reported, so that only that post is marked. */
+  /**
+   * Clears the discrepancies that a sent post has reported in its context, so that later posts are not marked as well.
+   */
   answer(reported: Discrepancies): Recollection {
     const absent = new Set(reported.absent);
     const isReported = (entry: RecollectionEntry): boolean => {
@@ -187,14 +231,14 @@ export class Recollection {
     return new Recollection(this.entries.filter((entry) => !isReported(entry)));
   }
 
-  /** A three-way merge: applies to this value what has changed between two others. */
+  /** Performs a three-way merge: applies the changes between `before` and `after` to this recollection. */
   merge(before: Recollection, after: Recollection): Recollection {
     const kept = [...this.#entries].filter(([id]) => after.#entries.has(id) || !before.#entries.has(id));
     const added = [...after.#entries].filter(([id]) => !before.#entries.has(id));
     return new Recollection([...kept, ...added].map(([, entry]) => entry));
   }
 
-  /** Whether this value is worth a write in place of the stored one. */
+  /** Returns whether this recollection differs enough from `stored` to be worth writing to the store. */
   differsFrom(stored: Recollection): boolean {
     return this.#outline() !== stored.#outline();
   }

@@ -1,4 +1,4 @@
-// The cache must save work, and never change a row.
+// Tests that the row cache saves work and never changes the resulting rows.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,7 @@
 /**
- * A view may have thousands of rows, and each stage of a new post changes only the last few. This cache keeps the rows before the first
- * change, and has `rowOf` make the others. Its result always equals that of an empty cache. Does no I/O.
+ * Caches a view's rows between reads. A view may have thousands of rows, but each stage of a new post changes only the
+ * last few, so the cache reuses the rows before the first change and calls `rowOf` for the rest. The result is always
+ * the same as with an empty cache. Does no I/O.
  */
 import { dependsOnLaterPosts } from "../../rules/display/order.js";
 import { Transcript } from "../../rules/display/transcript.js";
@@ -8,10 +9,13 @@ import { commonPrefixLength } from "../../rules/util/common_prefix.js";
 import { type RowFacts, rowOf, type ShownPost } from "./rows.js";
 import type { Row } from "./types.js";
 
-/** The facts on which every row depends. */
+/** Serialises the facts that affect every row, so that they can be compared between calls. */
 const sharedFactsOf = ({ members, ending, start }: RowFacts): string => JSON.stringify([members, ending, start]);
 
-/** One call, with a row or none for each post. */
+/**
+ * The arguments and result of one call to `rowsOf`. `rows` has one element per post, which is `undefined` if the post
+ * has no row.
+ */
 interface Call {
   readonly posts: readonly ShownPost[];
   readonly facts: RowFacts;
@@ -23,8 +27,8 @@ export class RowCache {
   #last: Call | undefined;
 
   /**
-   * Makes each row when it is asked for, so a caller can pause between them. Take all rows before the next call. A post's time of arrival
-   * must not change between calls.
+   * Yields the rows for `posts` lazily, so that the caller can pause between rows. Exhaust the generator before calling
+   * this method again. A post's arrival time must not change between calls.
    */
   *rowsOf(posts: readonly ShownPost[], facts: RowFacts): Generator<Row, undefined> {
     const unchanged = this.#countUnchanged(posts, facts);

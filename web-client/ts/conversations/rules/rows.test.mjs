@@ -1,4 +1,5 @@
-// What a view shows of a conversation: its rows, its window, and its place in the list.
+// Tests what a view shows of a conversation: its rows, its window of loaded posts, and its position in the conversation
+// list.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,8 +1,9 @@
 /**
- * What a page shows must be what an export proves. So each post becomes one row, in the certified order, and what it shows comes from
- * `displayOf`, as in the report on an export. Does no I/O. Start at `rowOf`.
+ * Converts posts into rows. A page must show exactly what an export proves, so each post becomes one row, in certified
+ * order, and its visible content comes from `displayOf`, which the report on an export also uses. Does no I/O. Start at
+ * `rowOf`.
  *
- * A *row* is a post that is ready to show. An *announced* post is one that members can read before it is certified.
+ * A *row* is a post that is ready to display. An *announced* post is one that members can read before it is certified.
  */
 import { readContext } from "../../rules/content/read.js";
 import { type AuthorState, displayOf, readingOf } from "../../rules/display/display.js";
@@ -14,40 +15,52 @@ import { isOwn, type MemberFacts, partyOfMember, type Viewer } from "./membershi
 import { needsAuthor } from "./needs_author.js";
 import type { Row, RowHeader } from "./types.js";
 
-/** A certified post, or one that is announced or unsent. */
+/** A post that a view can show: certified, announced or still unsent. */
 export type ShownPost = HistoryEntry | PostEvent;
 
-/** Everything besides the posts that decides their rows. */
+/** The inputs, other than the posts themselves, from which rows are computed. */
 export interface RowFacts {
   readonly viewer: Viewer;
   readonly members: readonly MemberFacts[];
-  /** The position of the window's first post. The posts before it get no rows, and only serve to check and quote. */
+  /**
+   * The position of the first post in the loaded window. Earlier posts get no rows and are used only to check contexts
+   * and resolve quotations.
+   */
   readonly start: number;
-  /** The first post of the preview. The endpoint has not read those above it yet. */
+  /**
+   * The first post of the preview, which consists of the newest posts, fetched while the endpoint is catching up. The
+   * endpoint has not yet read the posts just above it.
+   */
   readonly belowGap: ShownPost | undefined;
-  /** Why this agent will see no further post certified, if that is so. */
+  /**
+   * The reason why this agent will never see another post certified, or `undefined` if the conversation has not ended.
+   */
   readonly ending: string | undefined;
-  /** The posts whose device is retired, suspended or not accepted. */
+  /** The device status of each post whose author's device is retired, suspended or not yet accepted. */
   readonly checks: ReadonlyMap<Post, DeviceCheck>;
   /** The hashes of the unread posts. */
   readonly unread: ReadonlySet<string>;
-  /** When the backend got each post, by its hash. 0 stands for an unknown time. */
+  /** The time at which the backend received each post, keyed by the post's hash. 0 means unknown. */
   readonly arrivals: ReadonlyMap<string, number>;
 }
 
 /**
- * The hash is no key, because a dishonest author can announce one text and have another certified. The engine stores only one post under
- * each id of an author.
+ * Returns the key of a post's row, made of its author and post id. The hash would not be stable, because a dishonest
+ * author can announce one text and get another certified. The key is unique because the engine stores only one post per
+ * author and id.
  */
 export const keyOf = ({ author, postId }: Pick<Post, "author" | "postId">): string => `${author} ${postId}`;
 
-/** Reads a row's key. */
+/** Splits a row's key into its author and post id, or returns `undefined` if the key is malformed. */
 export function parseKey(key: string): { author: AgentAddress; postId: string } | undefined {
   const [, author, postId] = /^(agent:[a-z0-9-]+) (\S+)$/.exec(key) ?? [];
   return author === undefined || postId === undefined ? undefined : { author: author as AgentAddress, postId };
 }
 
-/** A conversation's uncertified posts: those that the endpoint has read, and the newest of those that it has not reached yet. */
+/**
+ * Returns a conversation's uncertified posts: `pending`, which the endpoint has read, and `preview`, the newest of the
+ * posts that it has not caught up with yet.
+ */
 export function uncertifiedIn(
   { posts, previews }: Pick<EndpointState, "posts" | "previews">,
   address: Address,
@@ -58,14 +71,20 @@ export function uncertifiedIn(
   return { pending, preview: newest.filter((post) => !read.has(keyOf(post))) };
 }
 
-/** Returns a function that says whether a post is pending or in the preview. */
+/**
+ * Returns a predicate that tests whether a post is one of the conversation's uncertified posts, either pending or in
+ * the preview.
+ */
 export function isUncertifiedIn(state: EndpointState, address: Address): (post: Pick<Post, "hash">) => boolean {
   const { pending, preview } = uncertifiedIn(state, address);
   const hashes = new Set([...pending, ...preview].map(({ hash }) => hash));
   return ({ hash }) => hashes.has(hash);
 }
 
-/** Puts the uncertified posts behind the history. They were read before it, so some may be in it by now. */
+/**
+ * Appends the uncertified posts to the history entries. `pending` was read before `entries`, so posts that have been
+ * certified in between are skipped.
+ */
 export function inOrder(entries: readonly HistoryEntry[], pending: readonly PostEvent[]): readonly ShownPost[] {
   if (pending.length === 0) return entries;
   const ids = new Set(pending.map(({ postId }) => postId));
@@ -76,7 +95,7 @@ export function inOrder(entries: readonly HistoryEntry[], pending: readonly Post
 function progressOf(post: ShownPost, author: MemberFacts, { ending, members }: RowFacts) {
   const rest = { error: undefined, progress: undefined, entry: undefined, needsAuthor: false };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
-  // Only its author can propose a post.
+  // Only the author can propose a post, so an unproposed post from a retired device will never be certified.
   const isAbandoned = post.stage === "sent" && author.device === "retired";
   const error = ending ?? (isAbandoned ? `its author ${author.agent} is retired` : undefined);
   if (error !== undefined) return { ...rest, status: "failed", error, progress: post } as const;
@@ -96,7 +115,10 @@ function stateOf(post: Post, facts: RowFacts): AuthorState {
 
 const isInWindow = ({ position }: TranscriptPost, { start }: RowFacts): boolean => (position ?? start) >= start;
 
-/** A post has no row if it is above the window, or if its device waits to be accepted. */
+/**
+ * Returns the header of a post's row, or `undefined` if the post precedes the loaded window or its author's device has
+ * not been accepted yet.
+ */
 export function headerOf(post: ShownPost, facts: RowFacts): RowHeader | undefined {
   const state = stateOf(post, facts);
   if (!isInWindow(post, facts) || state === "hidden") return undefined;
@@ -120,7 +142,9 @@ export function headerOf(post: ShownPost, facts: RowFacts): RowHeader | undefine
   };
 }
 
-/** Adds what a post shows to its header. */
+/**
+ * Returns a post's complete row, which is its header plus its displayed content, or `undefined` if the post has no row.
+ */
 export function rowOf(post: ShownPost, transcript: Transcript, index: number, facts: RowFacts): Row | undefined {
   const header = headerOf(post, facts);
   if (header === undefined) return undefined;
@@ -134,7 +158,10 @@ export function rowOf(post: ShownPost, transcript: Transcript, index: number, fa
   };
 }
 
-/** Whether a row names a post that may be above the loaded ones. Below a gap, it is more likely in that gap. */
+/**
+ * Returns whether any row refers to a post that may precede the loaded posts. If there is a gap, uncertified rows are
+ * ignored, because the posts that they refer to are more likely to be in the gap.
+ */
 export function needsEarlierPosts(rows: readonly Row[], hasGap: boolean): boolean {
   return rows.some(
     ({ entry, marks, quotation }) =>

@@ -1,4 +1,5 @@
-// A post's context stands for all that its author was shown, and a liar finds no way around it.
+// Tests that a post's context covers everything that its author was shown, and that a dishonest member cannot
+// circumvent it.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -50,7 +51,10 @@ const yesTo = (rows, facts) => post(ANN, "yes", contextBelow(rows, facts));
 const yesBelow = (history, pending) => yesTo(rowsOf([...certified(history), ...announced(pending)]));
 const kindsOf = (yes, shown) => shown.find(({ hash }) => hash === yes.hash).marks.map(({ kind }) => kind);
 
-/** The kinds of a post's marks in a history, on which the page and the report must agree. */
+/**
+ * Returns the kinds of the marks on the post `yes` in `history`, and asserts that the page's rows and the export report
+ * agree on them.
+ */
 function marksOf(yes, history) {
   const posts = certified(history);
   const messages = reportMessages({ verified: true, complete: [], states: [], members: [], posts });
@@ -95,7 +99,8 @@ test("a restored draft names no post that arrived after its first keystroke, whe
   const rowsFrom = (start) => rowsOf([...history.slice(start), ...announced([ASIDE])], { start });
   const context = { after: FIVE.hash, announced: [], meanwhile: [ASIDE.hash] };
   for (const start of [0, 1, 2, 3]) assert.deepEqual(contextBelow(rowsFrom(start), { reachedUpTo }), context);
-  // The user has read further since then, or had not even read that far.
+  // Since writing the draft, the user has read beyond `reachedUpTo` (first case), or still has not read that far
+  // (second case).
   assert.equal(contextBelow(rowsFrom(3), { reachedUpTo, lastRead: history[2] }).after, FIVE.hash);
   assert.equal(contextBelow(rowsFrom(3), { reachedUpTo, lastRead: history[0] }).after, HELLO.hash);
   for (const start of [0, 3]) assert.equal(contextBelow(rowsFrom(start), { reachedUpTo: START }).after, null);
@@ -143,7 +148,7 @@ test("a yes below a gap is marked, whether the app, a held device or a preview m
 test("a yes below unread posts in an older page is noted from the first of them", () => {
   const history = [HELLO, FIVE, THREE, ACCEPT];
   const [row] = rowsOf(certified(history).slice(3), { start: 3 });
-  // A row from before the store was checked does not show the gap.
+  // The result must not depend on `followsGap`, which is not set on rows that were read before the store was checked.
   for (const followsGap of [true, false]) {
     const yes = yesTo([{ ...row, followsGap }], { lastRead: { position: 1, hash: FIVE.hash } });
     assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, [{ kind: "crossed", first: 3, last: 4 }]);
@@ -205,7 +210,10 @@ const postsNamed = (name) =>
     .map((authors) => authors.map((author, index) => post(author, `${name} ${index}`)));
 const othersIn = (posts) => posts.filter(({ author }) => author !== ANN);
 
-/** Each lie removes a post, puts in a new one or any that was there before, or does both. */
+/**
+ * Generates up to three dishonest edits to a list of posts. Each edit removes a post, inserts a new or previously seen
+ * post, or does both.
+ */
 const LIES = fc.array(fc.tuple(fc.nat(5), fc.nat(1), fc.array(fc.nat(11), { maxLength: 1 })), { maxLength: 3 });
 
 test("whatever liars have certified, a yes is unmarked only below what its author was shown", () => {
@@ -220,15 +228,17 @@ test("whatever liars have certified, a yes is unmarked only below what its autho
     const isAsShown = isDeepStrictEqual(othersIn(told.slice(0, place)), othersIn(pending));
     assert.equal(marksOf(yes, all).length === 0, isAsShown);
 
-    // Only a file can have a post twice: no engine stores that.
+    // Only an export file can contain the same post twice. No engine would store it, so the checks on pages below do
+    // not apply.
     if (new Set(all).size < all.length) return;
 
-    // A page that has loaded only the end may lack the mark only if it shows nobody's post above the yes.
+    // A page that has loaded only the end of the history may omit the mark only if it shows no other member's post
+    // above the "yes".
     const above = all.slice(start, all.indexOf(yes));
     if (!isAsShown && above.some(({ author }) => author !== ANN))
       assert.notDeepEqual(kindsOf(yes, rowsOf(certified(all).slice(start), { start })), []);
 
-    // A page that has watched it happen ends with the rows of one that is reloaded.
+    // A page that watched the posts being certified one by one ends up with the same rows as a freshly loaded page.
     const cache = new RowCache();
     const entries = certified(all);
     for (const index of entries.keys()) rowsOf([...entries.slice(0, index), ...announced(pending)], {}, cache);
@@ -255,23 +265,26 @@ test("honest posts get only notes, however they interleave and cross", () => {
   return fc.assert(fc.property(postsNamed("old"), postsNamed("new"), postsNamed("later"), turns, property), RUNS);
 });
 
-/** The second offer has the id of the first, so no engine holds both at once. */
+/**
+ * The posts from which the test histories are built. The second offer has the same id as the first, so no engine can
+ * hold both.
+ */
 const STOCK = [FIVE, { ...THREE, postId: FIVE.postId }, ACCEPT, ASIDE];
 
-/** Yields every list that continues `start` with further posts of the stock. */
+/** Yields `start` and every list that extends it with posts from `STOCK`. */
 function* listsFrom(start) {
   yield start;
   for (const next of STOCK) if (!start.some(({ postId }) => postId === next.postId)) yield* listsFrom([...start, next]);
 }
 
-/** Yields every state of a conversation that can follow one with this history: its certified and its announced posts. */
+/** Yields every state of the conversation that can follow `history`, split into certified and announced posts. */
 function* screensAfter(history) {
   for (const posts of listsFrom(history))
     for (let total = history.length; total <= posts.length; total += 1)
       yield { posts, history: posts.slice(0, total), pending: posts.slice(total) };
 }
 
-/** Returns what Ann's view has after it has shown one more screen. */
+/** Returns the recollection and rows of Ann's view after it has shown one more screen. */
 function showScreen({ recollection }, { history, pending }) {
   const passed =
     recollection.start < history.length ? recollection.pass(history.slice(recollection.start)) : recollection;
@@ -281,13 +294,16 @@ function showScreen({ recollection }, { history, pending }) {
   };
 }
 
-/** Yields every file in which a yes follows this history. */
+/** Yields the posts of every possible export file in which the post `yes` appears somewhere after `history`. */
 function* filesAfter(history, yes) {
   for (const posts of listsFrom(history))
     for (let place = history.length; place <= posts.length; place += 1) yield posts.toSpliced(place, 0, yes);
 }
 
-/** Yields each yes that Ann can send, with the screens of an earlier visit, of her first keystroke and of her sending. */
+/**
+ * Yields every "yes" that Ann can send, together with her screens during an earlier visit, at her first keystroke and
+ * when sending.
+ */
 function* answers() {
   for (const pending of listsFrom([])) {
     const earlier = { posts: pending, history: [], pending };
@@ -305,7 +321,7 @@ function* answers() {
 
 test("in every small history, no change goes unmarked and no honest one gets a warning", () => {
   const byAuthor = (posts) => [BEN, CEM].map((author) => posts.filter((one) => one.author === author));
-  /** Whether each author's posts begin with those that were there before. */
+  /** Returns whether, for each author, the posts in `before` are a prefix of those in `after`. */
   const continues = (before, after) =>
     byAuthor(before).every((posts, author) => posts.every((one, at) => byAuthor(after)[author][at] === one));
   const counts = { unmarked: 0, noted: 0, warned: 0 };

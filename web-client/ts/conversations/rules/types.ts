@@ -1,4 +1,4 @@
-/** A page renders a conversation from plain data. These are the public types of that snapshot. */
+/** The public types of conversation snapshots: the plain data from which a page renders a conversation. */
 import type { FilePart } from "../../rules/content/read.js";
 import type { PostExcerpt } from "../../rules/display/excerpt.js";
 import type { PostDisplay } from "../../rules/display/types.js";
@@ -16,183 +16,261 @@ import type {
 import type { Device } from "../../rules/users/device_list.js";
 import type { DeviceCheck } from "../../users/rules/judgement.js";
 
-/** How far a post has come. Show it at every status, but act only on a `certified` one. */
+/** A post's progress towards certification. Display posts of any status, but act only on `certified` ones. */
 export type RowStatus =
-  /** Stored on this device. It leaves when the deployment can be reached. */
+  /** The post is stored on this device and will be sent once the deployment is reachable. */
   | "waiting"
-  /** The members can read it. It has only its author's word, and may never be certified. */
+  /** The members can read the post, but only its author vouches for it, and it may never be certified. */
   | "sent"
-  /** Signed and stored by a quorum. Only such posts are in an export. */
+  /** The post has been signed and stored by a quorum. Only certified posts are included in an export. */
   | "certified"
-  /** This device will not get it certified, because it is retired itself, or a device that must sign is. `error` says which. */
+  /**
+   * This device will never see the post certified, because either this device or one that must sign is retired. The
+   * row's `error` gives the reason.
+   */
   | "failed";
 
-/** One post, ready to show. It has every field that the report of an export shows of that post. */
+/** One post, ready to display. Includes every field that the report on an export shows for the post. */
 export interface Row extends PostDisplay {
-  /** Unique among the rows, and the same from `waiting` to `certified`. Use it as a list's key. */
+  /**
+   * An identifier that is unique among the rows and stays the same from `waiting` to `certified`. Use it as the key
+   * when rendering a list.
+   */
   readonly key: string;
-  /** The author's user, or the author if it has none. A user id can be any text: show it with {@link client!markHidden markHidden}. */
+  /**
+   * The user who wrote the post, or the authoring agent if it has no user. A user id can contain arbitrary text, so
+   * display it with {@link client!markHidden markHidden}.
+   */
   readonly from: Party;
-  /** The agent that signed it. */
+  /** The agent that wrote and signed the post. */
   readonly author: AgentAddress;
-  /** Whether this agent or another device of its user wrote it. */
+  /** Whether the post was written by this agent or by another device of the same user. */
   readonly mine: boolean;
   /**
-   * When the backend got the post from its author, in milliseconds since the epoch by the backend's clock. Show this time: no member
-   * can set it back. It is `undefined` for this agent's own posts, and for a post that this device has only as a
-   * certified record, for example after it was away from a group of four or more. It is not signed, and no export has it.
+   * When the backend received the post from its author, in milliseconds since the epoch on the backend's clock. Prefer
+   * this time for display, because no member can backdate it. It is `undefined` for this agent's own posts, and for
+   * posts that this device received only as certified records, for example after being offline in a group of four or
+   * more. The time is not signed and is not included in exports.
    */
   readonly receivedAt: number | undefined;
-  /** The `hash` of the post that this one answers, by its author's word. Show it as its `quotation`. */
+  /**
+   * The `hash` of the post that this post replies to, as claimed by the author. Use `quotation` to display that post.
+   */
   readonly replyTo: string | undefined;
-  /** Pass one to `Endpoint.download`. */
+  /** The files attached to the post. Pass one to `Endpoint.download` to fetch its contents. */
   readonly files: readonly FilePart[];
   /** The content as it was signed. Until the post is certified, a dishonest author can still change it. */
   readonly content: Content;
   readonly status: RowStatus;
-  /** Why the post has `failed`. */
+  /** The reason for the failure if `status` is `failed`. */
   readonly error: string | undefined;
   /**
-   * The others cannot certify this post unless its author's device is online again, as far as this device has read. Tell the author.
-   * `false` is no promise: all the others may have to come, and the author's vote may not have left the device yet.
+   * Whether the other members cannot certify this post until its author's device is back online, as far as this device
+   * knows. If so, tell the author. `false` is not a guarantee: all the other members may have to come online, and the
+   * author's vote may not have left the device yet.
    */
   readonly needsAuthor: boolean;
   readonly isUnread: boolean;
   /**
-   * Posts above this row are hidden, still on their way, or unread in an older page. Show the gap, because a post that is
-   * written below it gets a note.
+   * Whether posts are missing just above this row, because they are hidden, still loading, or unread in an older page.
+   * Display the gap, because a post written below it is marked with a note that its author had not seen those posts.
    */
   readonly followsGap: boolean;
   readonly hash: string;
-  /** Pass it to `Endpoint.proof`. */
+  /** The post's id, which `Endpoint.proof` takes. */
   readonly postId: string;
-  /** The signatures and votes so far, until the post is certified. */
+  /** The signatures and votes collected so far, or `undefined` once the post is certified. */
   readonly progress: PostEvent | undefined;
-  /** The post in the history, once it is certified. Among four or more members, it can still gain signers. */
+  /**
+   * The post's history entry, or `undefined` until it is certified. With four or more members, the entry can still gain
+   * signers afterwards.
+   */
   readonly entry: HistoryEntry | undefined;
 }
 
-/** The fields of a {@link Row} that cost the same for any text. */
+/** The fields of a {@link Row} that are cheap to compute regardless of the post's text. */
 export type RowHeader = Omit<Row, "parts" | "text" | "files" | "quotation" | "marks" | "followsGap">;
 
-/** One agent of a conversation. */
+/** An agent that is a member of a conversation. */
 export interface ConversationMember {
   readonly agent: AgentAddress;
-  /** `undefined` for an agent that is no device, and while the Registry has not named a device's user. */
+  /**
+   * The user that this device belongs to. `undefined` if the agent is not a device, or if the Registry has not reported
+   * its user yet.
+   */
   readonly user: UserAddress | undefined;
-  /** Whether its word counts now. The posts of an `unaccepted` device are hidden until {@link ConversationActions.acceptDevice}. */
+  /**
+   * The device's current status, which determines whether its posts are trusted. The posts of an `unaccepted` device
+   * are hidden until you call {@link ConversationActions.acceptDevice}.
+   */
   readonly device: DeviceCheck;
   /**
-   * A post waits for this member, and none was certified for five seconds. In a group of four or more, not every awaited member is needed.
-   * If its `device` is `retired`, it has left its own post unsigned, and no later post will be certified. Do not show that as a wait.
+   * Whether a post is waiting for this member and no post has been certified for five seconds. In a group of four or
+   * more, not every awaited member has to respond. If `device` is `retired`, the member has left its own post unsigned
+   * and no later post will ever be certified, so do not present that case as a wait.
    */
   readonly isAwaited: boolean;
   /**
-   * This member is awaited, and its user has used that other device since. A first post has it at once, and a later one after an hour,
-   * unless other members can end the wait.
-   * Offer a new conversation: give {@link addressWith} this member's `user`, and the `agent` of each that has not moved. The waiting post
-   * cannot be withdrawn, and is still certified if she returns.
+   * The device that this member's user has used more recently, set only while the member is awaited and the other
+   * members cannot end the wait. It is set immediately for a conversation's first post, and after an hour for later
+   * posts.
+   *
+   * Offer the user a new conversation: pass {@link addressWith} this member's `user`, and the `agent` of each member
+   * that has not moved. The waiting post cannot be withdrawn, and is still certified if the original device returns.
    */
   readonly movedTo?: Device;
 }
 
-/** A stranger's wish to talk. Answer it with {@link ConversationActions.accept}, {@link ConversationActions.block} or a post. */
+/**
+ * A stranger's request to start a conversation. Respond with {@link ConversationActions.accept} or
+ * {@link ConversationActions.block}, or by sending a post.
+ */
 export interface ConversationInvitation {
   readonly from: Party;
-  /** `true` if the conversation is not read until it is accepted. See the option `accept` of `Endpoint.open`. */
+  /**
+   * Whether the endpoint holds off reading the conversation until the invitation is accepted. See the `accept` option
+   * of `Endpoint.open`.
+   */
   readonly isWaiting: boolean;
-  /** While it waits: the start of the first post, ready to show, once that is fetched. It is not certified. */
+  /**
+   * An excerpt of the first post, ready to display. Available while `isWaiting` is set, once the post has been fetched.
+   * The excerpt is not certified.
+   */
   readonly preview: string | undefined;
 }
 
 /**
- * What the view of a conversation shows at one moment. The `error` `not-a-member` means that it is on another device of the own user, and
- * `foreign-group` that it is somebody else's.
+ * The state of a conversation's view at one moment. An `error` with the code `not-a-member` means that the conversation
+ * is on another of this user's devices, and `foreign-group` that it belongs to other people.
  */
 export interface ConversationSnapshot extends LoadState {
-  /** The certified posts in their certified order, and then the posts that are announced or unsent. */
+  /** The certified posts in certified order, followed by the announced and unsent posts. */
   readonly rows: readonly Row[];
-  /** Whether {@link ConversationActions.loadOlder} finds more rows. */
+  /** Whether there are older rows for {@link ConversationActions.loadOlder} to load. */
   readonly hasOlder: boolean;
-  /** Whether {@link ConversationActions.openAt} has left out newer rows, which {@link ConversationActions.loadNewer} adds. */
+  /**
+   * Whether there are newer rows for {@link ConversationActions.loadNewer} to load, which happens after a jump with
+   * {@link ConversationActions.openAt}.
+   */
   readonly hasNewer: boolean;
-  /** How many of the others' posts are not marked as read, also among the rows that are not loaded. */
+  /** The number of other members' posts that are not marked as read, including posts that are not loaded. */
   readonly unread: number;
   /** Every member, this agent included, sorted by name. */
   readonly members: readonly ConversationMember[];
   /**
-   * The members that the Registry does not know, so that a post would fail with `unknown-agent`. Only a view with a subscriber asks, and
-   * `isLoading` does not wait for the answer. It asks again at least every five minutes, and so does each `send`.
+   * The members that are unknown to the Registry, and would make sending fail with `unknown-agent`. The lookup runs
+   * only while the view has a subscriber, and `isLoading` does not wait for it. It is repeated at least every five
+   * minutes, and on each `send`.
    */
   readonly unregistered: readonly AgentAddress[];
-  /** Since when the members with `isAwaited` are awaited, by the backend's clock. `undefined` if none is, or if the store has no such time. */
+  /**
+   * When the wait for the members with `isAwaited` started, on the backend's clock. `undefined` if no member is
+   * awaited, or if the store has not recorded the time.
+   */
   readonly awaitedSince: number | undefined;
   readonly invitation: ConversationInvitation | undefined;
   /**
-   * Why a row has {@link Row.followsGap}; `undefined` if none has. Tell the user, because a post that is written now gets a note.
-   * Of several causes, this is the first:
+   * The reason why a row has {@link Row.followsGap} set, or `undefined` if no row does. Tell the user, because a post
+   * written now is marked with a note that its author had not seen the missing posts. If several reasons apply, this is
+   * the first of:
    *
-   * - `unread`: an older page has unread posts. Call or offer {@link ConversationActions.loadOlder}.
-   * - `hidden`: a device's posts wait for {@link ConversationActions.acceptDevice}.
-   * - `loading`: posts are still on their way, after an absence.
+   * - `unread`: an older page contains unread posts. Call or offer {@link ConversationActions.loadOlder}.
+   * - `hidden`: a device's posts are hidden until you call {@link ConversationActions.acceptDevice}.
+   * - `loading`: posts are still loading after a period offline.
    */
   readonly gap: "unread" | "hidden" | "loading" | undefined;
   /**
-   * The keys of up to 32 rows that stand where a view on this device has shown other, uncertified posts. That may have been during an
-   * earlier visit, and the rows may not be loaded. Unless it is empty, warn the person: her next post gets a mark. Sending that empties it.
+   * The keys of up to 32 rows that have taken the place of different, uncertified posts that a view on this device
+   * showed earlier, possibly during a previous visit. The rows are not necessarily loaded. If the list is not empty,
+   * warn the user that their next post will be marked. Sending that post clears the list.
    */
   readonly changedRows: readonly string[];
-  /** A member has used up its storage quota. The conversation is not read until {@link ConversationActions.accept}. */
+  /**
+   * Whether a member has used up its storage quota. The endpoint stops reading the conversation until you call
+   * {@link ConversationActions.accept}.
+   */
   readonly isFull: boolean;
-  /** The other member of two is blocked, so the list has it apart. {@link ConversationActions.accept} ends the block. */
+  /**
+   * Whether this is a two-member conversation whose other member is blocked. The conversation list reports such
+   * conversations separately. Call {@link ConversationActions.accept} to unblock the member.
+   */
   readonly isBlocked: boolean;
   /**
-   * This device is retired, or so many others are that no post can be certified again. The rows stay, and
-   * {@link ConversationActions.send} fails. {@link addressWith} finds a new conversation for the same users.
+   * Whether the conversation has ended, because this device is retired or so many others are that no post can be
+   * certified again. The rows remain available, but {@link ConversationActions.send} fails. Use {@link addressWith} to
+   * get a new conversation with the same users.
    */
   readonly isEnded: boolean;
 }
 
 /** The two forms of a conversation's address. */
 export interface ConversationAddresses {
-  /** The form in this endpoint's messages and events: `agent:NAME` if there is only one other member. */
+  /**
+   * The address as it appears in this endpoint's messages and events: `agent:NAME` if there is only one other member.
+   */
   readonly address: Address;
-  /** The form that {@link addressWith} returns. It is the same for every member, so use it in links and in your database. */
+  /**
+   * The address as {@link addressWith} returns it. It is the same for every member, so use it in links and in your
+   * database.
+   */
   readonly sharedAddress: GroupAddress;
 }
 
-/** What the list of {@link conversations} shows at one moment. */
+/** The state of the {@link conversations} list at one moment. */
 export interface ConversationsSnapshot extends LoadState {
-  /** The newest first, but those from strangers after all others. It is empty while the list is loading. */
+  /**
+   * The conversations, newest first, with those from strangers after all the others. Empty while the list is loading.
+   */
   readonly conversations: readonly ConversationSummary[];
-  /** How many conversations are invitations, whatever the `limit`. Show it above the list, because their lines come last. */
+  /**
+   * The total number of invitations, regardless of `limit`. Display it above the list, because invitations are listed
+   * last.
+   */
   readonly invitations: number;
-  /** One entry for each agent that this one has blocked, whatever the `limit`. Open it to read or export its posts, or to end the block. */
+  /**
+   * One entry for each blocked agent, regardless of `limit`. Open an entry's conversation to read or export its posts,
+   * or to unblock the agent.
+   */
   readonly blocked: readonly BlockedConversation[];
 }
 
-/** The conversation with a blocked agent alone. It has no posts if that agent was blocked from a group. */
+/** The one-to-one conversation with a blocked agent. It has no posts if the agent was blocked from within a group. */
 export interface BlockedConversation extends ConversationAddresses {
-  /** The agent's user, or the agent if it has none. */
+  /** The blocked agent's user, or the agent itself if it has no user. */
   readonly member: Party;
 }
 
-/** A line in the list of {@link conversations}. */
+/** An entry in the {@link conversations} list. */
 export interface ConversationSummary extends ConversationAddresses {
-  /** The other members: the user of each device, and each other agent. */
+  /** The other members. Devices are represented by their user, and other agents by their own address. */
   readonly members: readonly Party[];
-  /** The newest post, with the start of its text. Only the uncertified posts and the last four certified ones are searched. */
+  /**
+   * The newest post, with an excerpt of its text. Only the uncertified posts and the last four certified posts are
+   * considered.
+   */
   readonly last: (RowHeader & PostExcerpt) | undefined;
-  /** This device's oldest post that {@link Row.needsAuthor | needs it online again}. That need not be the `last` one. */
+  /**
+   * This device's oldest post that {@link Row.needsAuthor | cannot be certified until the device is back online}. It is
+   * not necessarily the same post as `last`.
+   */
   readonly postNeedingYou: RowHeader | undefined;
-  /** As in {@link ConversationSnapshot.unread}. */
+  /** The number of unread posts, as in {@link ConversationSnapshot.unread}. */
   readonly unread: number;
-  /** A stranger began the conversation, and this agent has neither accepted nor answered it. */
+  /** Whether a stranger started the conversation and this agent has neither accepted it nor replied. */
   readonly isFromStranger: boolean;
-  /** It is from a stranger who is not blocked. The group of a blocked one goes on, but asks for no answer. */
+  /**
+   * Whether the conversation is from a stranger who is not blocked. A group started by a blocked stranger continues,
+   * but no longer asks for a response.
+   */
   readonly isInvitation: boolean;
-  /** Another user has used a device since the one that is in this conversation, by the stored lists. It tells two lines with her apart. */
+  /**
+   * Whether another user in this conversation has since switched to a different device, according to the stored device
+   * lists. Use it to distinguish two conversations with the same user.
+   */
   readonly hasEarlierDevice: boolean;
-  /** As in {@link ConversationSnapshot.isEnded}, by the stored device lists. The list asks the Registry for no newer ones. */
+  /**
+   * Whether the conversation has ended, as in {@link ConversationSnapshot.isEnded}. Based on the stored device lists,
+   * which the conversation list does not refresh from the Registry.
+   */
   readonly isEnded: boolean;
 }

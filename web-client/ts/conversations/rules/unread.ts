@@ -1,20 +1,22 @@
 /**
- * A person can read a post before or after it is certified, and it must count as unread only once. This file decides which posts are
- * unread, and which deliveries a reader has finished. Unless it was read before, a certified post is unread until its *delivery*, its entry in the inbox, is
- * acknowledged. An uncertified, or *announced*, post has no delivery yet, so it is unread until its hash is stored as *seen*. Does no I/O.
+ * Decides which posts are unread, and which deliveries to acknowledge once the user has read them. A post can be read
+ * before or after it is certified, but must count as unread only once. Does no I/O.
+ *
+ * A certified post is unread until its *delivery* (its entry in the inbox) is acknowledged, unless it was read earlier.
+ * An uncertified, or *announced*, post has no delivery yet, so it is unread until its hash is stored as *seen*.
  */
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isOwn, type MemberFacts, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
 
-/** A post that may be unread. */
+/** The fields of a received post that are needed to decide whether it is unread. */
 export interface Arrival {
   readonly author: AgentAddress;
   readonly hash: string;
 }
 
-/** What a store knows about the reading of one conversation. */
+/** The stored read state of one conversation. */
 export interface ReadMarks<Delivery extends Arrival> {
   /** The unacknowledged deliveries, oldest first. */
   readonly deliveries: readonly Delivery[];
@@ -22,11 +24,14 @@ export interface ReadMarks<Delivery extends Arrival> {
   readonly seen: ReadonlySet<string>;
 }
 
-/** The devices that wait to be accepted. */
+/** Returns the member devices that have not been accepted yet, and whose posts are therefore hidden. */
 export const heldOf = (members: readonly MemberFacts[]): AgentAddress[] =>
   members.flatMap(({ agent, device }) => (device === "unaccepted" ? [agent] : []));
 
-/** The posts of a device that waits to be accepted have no row, so nobody can read them. */
+/**
+ * Filters out the posts of devices that have not been accepted yet. Those posts have no rows, so the user cannot read
+ * them.
+ */
 export function readable<Post extends Pick<Arrival, "author">>(
   posts: readonly Post[],
   members: readonly MemberFacts[],
@@ -56,17 +61,22 @@ interface Loaded<Delivery> {
   readonly deliveries: readonly Delivery[];
 }
 
-/** What to store when a person has read the rows with these hashes. The pages before the loaded rows count as read too. */
+/**
+ * Returns the hashes to store as seen and the deliveries to acknowledge once the user has read the rows whose hashes
+ * are in `read`. Posts before the loaded rows count as read too.
+ */
 export function marksFor<Delivery extends Arrival>(
   read: ReadonlySet<string>,
   { rows, hasNewer, deliveries }: Loaded<Delivery>,
 ): { see: string[]; acknowledge: Delivery[] } {
   const delivered = new Set(deliveries.map(({ hash }) => hash));
-  // An announced post has no delivery. Nor has one that was certified between the reads of the inbox and of the history.
+  // An announced post has no delivery, and neither does a post that was certified between reading the inbox and reading
+  // the history.
   const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
-  // The loaded posts that the person was not shown stay unread.
+  // Loaded posts that the user was not shown stay unread.
   const unseen = new Set(rows.filter(({ hash }) => !read.has(hash)).map(({ hash }) => hash));
-  // She may have read newer rows before a jump. Those say nothing about the posts between the two pages.
+  // `read` may include newer rows from before a jump to an older page. Those rows do not imply that the user has read
+  // the posts between the two pages.
   const reached = new Set(rows.filter(({ hash }) => read.has(hash)).map(({ hash }) => hash));
   const end = hasNewer ? deliveries.findLastIndex(({ hash }) => reached.has(hash)) + 1 : deliveries.length;
   return {

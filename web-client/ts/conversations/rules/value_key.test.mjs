@@ -1,4 +1,4 @@
-// The keys of a conversation's stored values.
+// Tests the keys under which a conversation's values are stored.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,23 +1,32 @@
-/** A history can be too long to keep in memory, so a view loads a sliding window of it. This file moves that window. Does no I/O. */
+/**
+ * Computes how a view's sliding window moves over the history. A view loads only a window because a history can be too
+ * long to keep in memory. Does no I/O.
+ */
 
-/** The positions from `start` to before `end`. */
+/** A range of history positions, from `start` (inclusive) to `end` (exclusive). */
 export interface Window {
   readonly start: number;
-  /** `Infinity` while the window follows the new posts. */
+  /** The exclusive end of the range, or `Infinity` while the window extends to include new posts as they arrive. */
   readonly end: number;
 }
 
 export type Move =
   | "stay"
-  /** These two add a page. */
+  /** `older` and `newer` extend the window by one page. */
   | "older"
   | "newer"
-  /** The others replace the window with one page: the last, the one before the window, or the one around a position. */
+  /**
+   * The remaining moves replace the window with a single page: the last page, the page before the window, or the page
+   * around position `at`.
+   */
   | "newest"
   | "previous"
   | { readonly at: number };
 
-/** `total` is the length of the history. Without a `window`, it begins at the last page. */
+/**
+ * Returns the window that results from applying `move`. `total` is the length of the history. If `window` is
+ * `undefined`, the move starts from the last page.
+ */
 export function moved(window: Window | undefined, move: Move, total: number, pageSize: number): Window {
   const newest = { start: total - pageSize, end: total };
   const { start, end } = unbounded(window ?? newest, move, pageSize) ?? newest;

@@ -1,8 +1,10 @@
 /**
- * A deployment deletes a file after some time, and a device can be offline. So an agent keeps the ciphertexts that it has attached or
- * downloaded, in an LRU cache in a database beside its store. A file's key is only in its post.
+ * An LRU cache of the encrypted files that an agent has attached or downloaded, in a database next to its store. It
+ * keeps files available while the device is offline and after the deployment has deleted them. The cache holds only
+ * ciphertext; a file's key is stored only in its post.
  *
- * Every tab uses the cache without a lock. The caller checks a file's digest, and no failure here fails a transfer.
+ * Every tab uses the cache without locking. The caller verifies each file's digest, and a cache failure never fails a
+ * transfer.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
@@ -12,16 +14,19 @@ import { rowAt, rowsWithPrefix } from "../../hosts/lookups.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
 
-/** Beyond either limit, the files that were used least recently are evicted. */
+/**
+ * The limits on the cache's total size and number of files. When either is exceeded, the least recently used files are
+ * evicted.
+ */
 export const CACHE_MAX = { bytes: 256 << 20, files: 1_000 };
 
 const TABLE = "files";
-/** A Durable Object refuses a row of 2 MB. */
+/** The size of the pieces in which a file is stored, one per row. A Durable Object rejects rows of 2 MB or more. */
 const PIECE_BYTES = 1 << 20;
 
-/** One row lists the cached files, the least recently used first. */
+/** The key of the index row, which lists the cached files, least recently used first. */
 const INDEX_KEY: Key = ["index"];
-/** A file is stored in numbered pieces, one to a row. */
+/** Returns the key prefix shared by a file's rows. A file is stored as numbered pieces, one per row. */
 const filePrefix = (digest: string): Key => [digest];
 const pieceKey = (digest: string, number: number): Key => [digest, number];
 
@@ -30,7 +35,7 @@ interface CachedFile {
   readonly bytes: number;
 }
 
-/** The index as it is stored, in JSON. */
+/** The cache's index in its stored JSON form. */
 type StoredIndex = readonly (readonly [digest: string, bytes: number])[];
 
 const pieceCount = (bytes: number): number => Math.ceil(bytes / PIECE_BYTES);
@@ -49,7 +54,7 @@ function writeIndex(files: readonly CachedFile[]): Change {
 
 function writePieces(digest: string, sealed: Bytes): Change[] {
   return Array.from({ length: pieceCount(sealed.length) }, (_, number) => {
-    // A view would make IndexedDB store its whole buffer.
+    // Copy the bytes, because given a `subarray` view, IndexedDB would store the whole underlying buffer.
     const piece = sealed.slice(number * PIECE_BYTES, (number + 1) * PIECE_BYTES);
     return [TABLE, pieceKey(digest, number), piece];
   });
@@ -64,7 +69,10 @@ export class FileCache {
   readonly #store: string;
   readonly #log: Log;
   readonly #max: typeof CACHE_MAX;
-  /** The end of this tab's queue of work. It uses one connection at a time, because SQLite refuses a connection's write after another's. */
+  /**
+   * The tail of this tab's queue of cache operations. They run one at a time, because SQLite rejects a connection's
+   * write if another connection has written in the meantime.
+   */
   #previous: Promise<unknown> = Promise.resolve();
 
   constructor(host: Host, store: string, log: Log, max = CACHE_MAX) {
@@ -74,7 +82,7 @@ export class FileCache {
     this.#max = max;
   }
 
-  /** Returns the bytes that were cached under `digest`, if they have this length. */
+  /** Returns the bytes cached under `digest`, or `undefined` if there is no such file of exactly `length` bytes. */
   async read(digest: string, length: number): Promise<Bytes | undefined> {
     let found: Bytes | undefined;
     const lookups = [rowAt(TABLE, INDEX_KEY), rowsWithPrefix(TABLE, filePrefix(digest), pieceCount(length))];
@@ -91,11 +99,11 @@ export class FileCache {
     return found;
   }
 
-  /** Caches a ciphertext, unless the signal aborts before the write begins. */
+  /** Caches a ciphertext, unless the signal aborts before the write starts. */
   async write(digest: string, sealed: Bytes, signal: AbortSignal): Promise<void> {
     // Expected: a TypeError, in an origin without its own storage.
     const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
-    // The store shares this quota, and cannot work without room.
+    // The store shares this quota and cannot work without free space, so never fill more than half of it.
     if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;
     const decide: Decide = ([index]) => {
       const files = readIndex(index).filter((cached) => cached.digest !== digest);
@@ -114,7 +122,7 @@ export class FileCache {
     );
   }
 
-  /** Runs `work` on the cache's database, after this tab's earlier work. Never rejects. */
+  /** Runs `work` on the cache's database once this tab's earlier operations have finished. Never rejects. */
   #use(
     { creates, signal }: { creates: boolean; signal?: AbortSignal },
     work: (database: Database) => Promise<void>,

@@ -1,9 +1,10 @@
 /**
- * A file is too large for a post. So it is encrypted and uploaded by itself, and the post has its digest and its key. This attaches
- * and downloads such files (decision 0064). Start at `Files.attach`.
+ * Attaches and downloads files (decision 0064). A file is too large to fit in a post, so it is encrypted and uploaded
+ * separately, and the post carries its digest and key. Start at `Files.attach`.
  *
- * The calling tab encrypts and transfers, so no file crosses between tabs. Only `CreateUpload`, which asks for permission to upload,
- * goes through the tab that runs the agent: only that tab can prove to the deployment which agent calls.
+ * The calling tab does the encryption and the transfer, so file contents never pass between tabs. Only `CreateUpload`,
+ * which requests permission to upload, goes through the tab that runs the agent, because only that tab can prove the
+ * agent's identity to the deployment.
  */
 import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
@@ -24,42 +25,54 @@ import { Semaphore } from "../../rules/util/semaphore.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
 /**
- * How far an upload or a download has come. After a retry, `bytes` begins again at 0.
+ * The progress of an upload or download. After a retry, `bytes` restarts from 0.
  * @inline
  */
 export interface FileProgress {
   readonly bytes: number;
-  /** The size of the file, in bytes. The last report has as many `bytes`. */
+  /** The size of the file, in bytes. In the final report, `bytes` equals `total`. */
   readonly total: number;
 }
 
-/** How to download a file. */
+/** Options for downloading a file. */
 export interface DownloadOptions {
-  /** Ends the transfer. */
+  /** Aborts the transfer. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called as bytes move. If it throws, the transfer fails with that error.
+   * Called as bytes are transferred. If it throws, the transfer fails with that error.
    *
-   * An upload reports only its end in a service worker, and if the endpoint was opened with `fetch`. In a browser, the options
-   * `headers` and `credentials: "omit"` have the same effect.
+   * An upload reports only its completion in a service worker, or if the endpoint was opened with a custom `fetch`. In
+   * a browser, the `headers` and `credentials: "omit"` options have the same effect.
    */
   readonly onProgress?: ((progress: FileProgress) => void) | undefined;
 }
 
-/** How to attach a file. */
+/** Options for attaching a file. */
 export interface AttachOptions extends DownloadOptions {
-  /** The name that the members see, of 1 to 255 characters. By default the `safeFileName` of a `File`, or else `file`. */
+  /**
+   * The file name that the members see, 1 to 255 characters long. Defaults to the `safeFileName` of a `File`, and to
+   * `file` otherwise.
+   */
   readonly name?: string | undefined;
 }
 
-/** More would only share the same link and take more memory, and the deployment would refuse some. */
+/**
+ * The maximum number of concurrent transfers. More would only compete for the same bandwidth and use more memory, and
+ * the deployment would reject some of them.
+ */
 const TRANSFERS_AT_ONCE = 4;
 
-/** The types that run no script when a `blob:` address is opened. That would happen in the app's origin, which holds the agent's key. */
+/**
+ * Matches the media types that cannot run scripts when opened from a `blob:` URL. Such a script would run in the app's
+ * origin, which holds the agent's key.
+ */
 const PASSIVE_TYPE =
   /^(?:image\/(?:avif|gif|jpeg|png|webp)|(?:audio|video)\/(?:aac|flac|mp4|mpeg|ogg|quicktime|wav|webm)|text\/plain|application\/pdf)$/;
 
-/** A post names no charset, and without one a browser opens a text in the old charset of its language. */
+/**
+ * Returns a safe media type for a downloaded blob. Plain text is labelled as UTF-8, because a post specifies no charset
+ * and a browser would otherwise use its locale's legacy encoding.
+ */
 const blobTypeOf = (type: string): string =>
   type === "text/plain" ? "text/plain;charset=utf-8" : PASSIVE_TYPE.test(type) ? type : UNKNOWN_TYPE;
 
@@ -69,7 +82,7 @@ const partOf = ({ name, type, size, sha256, digest, key }: FilePart): ContentPar
 });
 
 /**
- * One tab's transfers for one agent.
+ * Runs one tab's uploads and downloads for one agent.
  *
  * @internal
  */
@@ -91,7 +104,7 @@ export class Files {
     void closingOf(client).then((error) => this.#lifetime.abort(error));
   }
 
-  /** See `Endpoint.attach`. */
+  /** Encrypts and uploads a file, and returns the content part that refers to it. Implements `Endpoint.attach`. */
   async attach(blob: Blob, options: AttachOptions): Promise<ContentPart> {
     if (!isBlob(blob)) throw invalidOptions("the file is not a `Blob`: use `new Blob([bytes])`");
     const { name, type } = labelOf(blob, options.name);
@@ -109,7 +122,7 @@ export class Files {
     });
   }
 
-  /** See `Endpoint.download`. */
+  /** Fetches a file from the cache or the deployment, verifies it and decrypts it. Implements `Endpoint.download`. */
   async download(given: FilePart, options: DownloadOptions): Promise<Blob> {
     const [file] = readFiles([partOf(Object(given) as FilePart)]);
     if (file === undefined) throw invalidOptions("the file is not one that `readFiles` returns");
@@ -122,7 +135,8 @@ export class Files {
       if (sealed === undefined)
         throw new ConclaveError("invalid-file", "the deployment serves other bytes than the post names");
       const plain = await decrypt(key, sealed);
-      // One ciphertext can be valid under two keys. Only the hash shows that all members get the same file.
+      // A ciphertext can be valid under two different keys, so only the plaintext hash proves that all members get the
+      // same file.
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
         throw new ConclaveError("invalid-file", "the author has uploaded another file than the post describes");
       if (cached === undefined) await this.#cache.write(digest, sealed, transfer.signal);
@@ -130,7 +144,7 @@ export class Files {
     });
   }
 
-  /** Runs a transfer until it ends, its caller gives up, or the endpoint closes. */
+  /** Runs a transfer until it finishes, the caller aborts it, or the endpoint closes. */
   async #transfer<T>(total: number, options: DownloadOptions, run: (transfer: Transfer) => Promise<T>): Promise<T> {
     if (total > this.#bytesMax) {
       const where = this.#bytesMax < FILE_BYTES_MAX ? " in a Durable Object, which has little memory" : "";
@@ -143,7 +157,7 @@ export class Files {
     const { signal } = running;
     const onBytes = (bytes: number): void => {
       try {
-        // The whole size is reported only when the transfer has succeeded.
+        // Report the full size only after the transfer has succeeded.
         if (bytes < total) onProgress?.({ bytes, total });
       } catch (thrown) {
         running.abort(thrown);

@@ -1,9 +1,10 @@
 /**
- * An encrypted file travels by plain HTTP, at `/files/<digest>` of this agent's own deployment. A transfer can be long, stall or break, so
- * this reports progress, times out and retries. Start at `FileHttp`.
+ * Transfers encrypted files over plain HTTP, at `/files/<digest>` on this agent's own deployment. A transfer can be
+ * slow, stall or fail, so this module reports progress, times out and retries. Start at `FileHttp`.
  *
- * No address comes from a post or from a response, so nobody can make the client call another server. A request has no token and does not
- * name the agent (ATCH-027), but it has the options that take it past a proxy.
+ * URLs are never taken from a post or a response, so an attacker cannot make the client contact another server.
+ * Requests carry no token and do not identify the agent (ATCH-027), but do use the HTTP options needed to get through a
+ * proxy.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { HttpSettings } from "../../backend/transport/http_options.js";
@@ -15,19 +16,22 @@ import { sleep, startTimer } from "../../time/timer.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
 const ATTEMPTS_MAX = 3;
-/** How long a transfer may make no progress (ATCH-070). */
+/** How long a transfer may go without progress before it times out (ATCH-070). */
 const SILENCE_MS = 60_000;
-/** An upload may go on unseen, in buffers or in `fetch`. It gets the time that its bytes take at this speed. */
+/**
+ * The minimum upload speed assumed for the timeout. An upload can progress invisibly, in buffers or inside `fetch`, so
+ * its timeout is extended by the time that its bytes would take at this speed.
+ */
 const UNSEEN_BYTES_PER_MS = 32;
-/** An upload that is a stream reports its progress in steps of this size. */
+/** The chunk size of a streamed upload, and therefore the granularity of its progress reports. */
 const CHUNK_BYTES = 64 << 10;
 
 type Fields = Readonly<Record<string, string>>;
 
-/** One upload or download. */
+/** The abort signal and progress callback of one upload or download. */
 export interface Transfer {
   readonly signal: AbortSignal;
-  /** Gets the bytes that have moved in this attempt. */
+  /** Called with the number of bytes transferred so far in the current attempt. */
   readonly onBytes: (bytes: number) => void;
 }
 
@@ -50,7 +54,8 @@ export class FileHttp {
   }
 
   /**
-   * Resolves when the deployment serves the ciphertext. `allow` returns the headers for one attempt.
+   * Uploads a ciphertext, with retries, and resolves once the deployment has stored it. `allow` returns the headers
+   * that authorise one attempt.
    *
    * @throws {@link ConclaveError}, the errors of `allow`, or the signal's reason.
    */
@@ -61,13 +66,13 @@ export class FileHttp {
       const answer = await this.#watched(transfer, silenceMs, (watched) =>
         this.#send(digest, headers, sealed, watched),
       );
-      // 412 means that an earlier attempt has stored it (ATCH-025).
+      // 412 means that an earlier attempt has already stored the file (ATCH-025).
       if (answer.status !== 201 && answer.status !== 412) throw refusal(answer, "upload");
     });
   }
 
   /**
-   * Returns the bytes that the deployment serves, but reads no more than `length` (ATCH-056).
+   * Downloads a ciphertext, with retries. Fails if the deployment serves more than `length` bytes (ATCH-056).
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
@@ -89,7 +94,7 @@ export class FileHttp {
     return retrying(transfer.signal, () => this.#watched(transfer, SILENCE_MS, read));
   }
 
-  /** Runs one request, and ends it after `silenceMs` without progress. */
+  /** Runs one request, and aborts it after `silenceMs` without progress. */
   async #watched<T>(transfer: Transfer, silenceMs: number, run: (watched: Transfer) => Promise<T>): Promise<T> {
     const request = linkedController(transfer.signal);
     const arm = () => startTimer(() => request.abort(new Error("no byte has moved for too long")), silenceMs);
@@ -109,15 +114,18 @@ export class FileHttp {
       throw new ConclaveError("network-unavailable", `the file was not transferred: ${reason}`, { retryable: true });
     } finally {
       disarm();
-      // Frees the connection of a body that was not read.
+      // Release the connection if the response body has not been read.
       request.abort();
     }
   }
 
-  /** `fetch` reports no progress of an upload. A stream shows it, but browsers send one only over HTTP/2. */
+  /**
+   * Sends one upload request, with progress reports where possible. `fetch` reports no upload progress unless the body
+   * is a stream, which browsers support only over HTTP/2, so browsers use `XMLHttpRequest` if they can.
+   */
   async #send(digest: string, headers: Fields, sealed: Bytes, transfer: Transfer): Promise<Answer> {
     const { fetch, headers: own, credentials } = this.#http;
-    // `XMLHttpRequest` cannot leave out cookies, and would take the caller's headers along a redirect.
+    // `XMLHttpRequest` cannot omit cookies, and would forward the caller's headers on a redirect.
     if (this.#isBrowser && "XMLHttpRequest" in globalThis && (fetch ?? own) === undefined && credentials !== "omit")
       return putByXhr(`${this.#url}/files/${digest}`, headers, sealed, credentials === "include", transfer);
     const body =
@@ -126,7 +134,7 @@ export class FileHttp {
   }
 
   #fetch(digest: string, init: RequestInit, headers?: Fields): Promise<Response> {
-    // Browsers refuse a `fetch` that is called as a method of another object.
+    // Destructure `fetch`, because browsers throw if it is called as a method of another object.
     const { fetch: send = untimedFetch, credentials, headers: own } = this.#http;
     const common = { headers: { ...own, ...headers }, credentials, redirect: "manual" } as const;
     return send(`${this.#url}/files/${digest}`, { ...init, ...common });

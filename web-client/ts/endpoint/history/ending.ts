@@ -1,6 +1,7 @@
 /**
- * Signatures show that each post of an export is real, but not that later posts were left out. So this ends an export with lines in
- * which the members sign where the history ends, and the Registry signs the time. Start at `exportConversation`.
+ * Adds the *ending* to an export: lines in which the members sign where the history ends and the Registry signs a
+ * timestamp. The posts' own signatures prove that each post is genuine, but cannot reveal that later posts were cut
+ * off. Start at `exportConversation`.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
@@ -21,42 +22,57 @@ import type { SignedHeads } from "../../wasm/results.js";
 import { exportHistory, readLines } from "./history.js";
 import { type Exporter, usersOf } from "./member_users.js";
 
-/** How to export a conversation. */
+/** Options for exporting a conversation. */
 export interface ExportOptions {
   /**
-   * Asks all other members, or these, to sign where their history ends. Their endpoints answer if they are online.
+   * Asks the other members to sign where their history ends: all of them if `true`, or only those listed. Their
+   * endpoints respond if they are online.
    *
-   * All members can see that you have asked. A report is green only if all of them have confirmed, and grey otherwise.
+   * All members can see that you have asked. The report on the file is green (complete) only if every member has
+   * confirmed, and grey (end unconfirmed) otherwise.
    */
   readonly confirm?: boolean | readonly AgentAddress[];
-  /** Asks the Registry to sign the file's hash with its clock, and with the state of each member. The default is `true`. */
+  /**
+   * Whether to ask the Registry to sign the file's hash, together with the current time and each member's status.
+   * Defaults to `true`.
+   */
   readonly timestamp?: boolean;
   /**
-   * `false` writes the bare history and asks nobody. A reader cannot notice a cut in such a file. An endpoint that was opened with
-   * `readOnly` signs nothing, so it writes only such files.
+   * Whether to end the file with signed statements of where the history ends. `false` writes the bare history and
+   * contacts nobody, so a reader cannot detect whether the file was truncated. An endpoint opened with `readOnly`
+   * cannot sign, so it writes only bare histories.
    */
   readonly ending?: boolean;
-  /** Milliseconds to wait for the members: 0 to 3,600,000, by default 10,000. The Registry gets 10 seconds of its own. */
+  /**
+   * How long to wait for the members' confirmations, in milliseconds: 0 to 3,600,000, and 10,000 by default. The
+   * Registry has a separate timeout of 10 seconds.
+   */
   readonly within?: number;
   /** Cancels the export. */
   readonly signal?: AbortSignal;
 }
 
-/** An exported file, and who vouches for it. */
+/** An exported history file, with information about who vouches for it. */
 export interface ExportedHistory extends Blob {
   /** The other members whose confirmation is in the file. */
   readonly confirmedBy: readonly AgentAddress[];
-  /** The Registry's time: RFC 3339, in UTC. `undefined` if the file has no timestamp. */
+  /** The time of the Registry's timestamp, in RFC 3339 format and UTC, or `undefined` if the file has no timestamp. */
   readonly timestamp: string | undefined;
-  /** One sentence for each thing that was asked for and is not in the file. The file verifies without them. */
+  /**
+   * A sentence describing each requested item that could not be included in the file. The file still verifies without
+   * them.
+   */
   readonly missing: readonly string[];
 }
 
 const WITHIN_MS_MAX = 3_600_000;
 const TIMESTAMP_WAIT_MS = 10_000;
-/** The pause between polls for the answers grows with the time waited, between these bounds. So does the pause between requests. */
+/**
+ * The bounds on the pause between polls for confirmations. The pause grows with the time spent waiting, as does the
+ * pause between requests.
+ */
 const POLL_MS = { min: 20, max: 1_000 };
-/** A member answers once a second at most. */
+/** The bounds on the pause between repeated requests for confirmation. A member responds at most once per second. */
 const ASK_MS = { min: 1_200, max: 30_000 };
 
 const parseHead = (line: string): HeadLine => JSON.parse(line) as HeadLine;
@@ -85,7 +101,8 @@ export async function exportConversation(
   const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);
   const { conversationId, members } = readDescriptor(descriptor);
   const asked = membersToAsk(members, own.address, confirm);
-  // Posts that are certified meanwhile need no confirmation, or a busy conversation could never be exported.
+  // A confirmation need not cover posts that are certified after the export started, or a busy conversation could never
+  // be exported.
   const lacking = ({ confirmations }: Pick<SignedHeads, "confirmations">) => {
     const current = confirmations.map(parseHead).filter(({ records }) => records >= end[0]);
     return asked.filter(({ agentId }) => !current.some(({ member }) => member === agentId));
@@ -132,7 +149,10 @@ export async function exportConversation(
   return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
 }
 
-/** Returns the line in which the Registry dates a file's hash, and gives the states of its signers. */
+/**
+ * Requests the timestamp line, in which the Registry signs the file's hash, the time and the status of each agent in
+ * `agentIds`.
+ */
 async function timestampOf(client: EndpointClient, file: Blob, agentIds: string[]): Promise<string> {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
   return client.call("timestamp", [toBase64url(hash), agentIds], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
@@ -149,8 +169,9 @@ function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | re
 }
 
 /**
- * Asks until `toAsk` has no member's bit set, or the time is up. The calling tab keeps this state, so it survives when another tab
- * takes over the engine.
+ * Requests confirmations of the history's end until `toAsk`, which returns a bitmask of the members that have yet to
+ * confirm, returns 0 or `withinMs` has elapsed. The calling tab holds this state, so it survives if another tab takes
+ * over the engine.
  */
 async function gatherHeads(
   client: EndpointClient,

@@ -21,7 +21,7 @@ const place = (at) => {
 };
 const end = place(items.length);
 
-/** A fake client whose successive pages have `sizes` items. */
+/** Returns a fake client whose successive pages contain `sizes` items. */
 const clientOf = (...sizes) => {
   let at = 0;
   return {

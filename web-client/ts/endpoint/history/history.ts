@@ -1,6 +1,7 @@
 /**
- * A history can be too long to read at once, and it grows while an app reads it. So this reads it from the agent's store in pages of one
- * *snapshot*, which is the history up to where it ended at the first read. Start at `History`. `exportHistory` writes the pages as a file.
+ * Reads a history from the agent's store in pages. A history can be too long to read in one go and can grow while an
+ * app reads it, so all pages come from one *snapshot*: the history as it was at the first read. Start at `History`.
+ * `exportHistory` writes the pages to a file.
  */
 import { withLazyContent } from "../../rules/content/lazy.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
@@ -24,9 +25,12 @@ export const HISTORY_PAGE_MAX = 1_000;
 /** The maximum number of snapshots kept for continuations. Beyond it, the least recently used is released. */
 export const HISTORY_SNAPSHOTS_MAX = 64;
 
-/** How to read a history. */
+/** Options for reading a history. */
 export interface HistoryOptions {
-  /** Begin after the post with this record hash, or after this many posts. By default at the first post. */
+  /**
+   * Starts reading after the post with this record hash, or after this many posts. By default, reading starts at the
+   * first post.
+   */
   readonly after?: string | number;
   /** The `next` value of the previous page, to continue in the same snapshot. Cannot be combined with `after`. */
   readonly continuation?: string;
@@ -43,9 +47,9 @@ export interface HistoryOptions {
 
 /** A page of a conversation's posts, in order. */
 export interface HistoryPage {
-  /** The posts; each was read from the store and verified for this page. */
+  /** The page's posts, each freshly read from the store and verified. */
   readonly entries: readonly HistoryEntry[];
-  /** How many posts the snapshot has: those that were certified when the first page was read. */
+  /** The number of posts in the snapshot, that is, the posts that were certified when the first page was read. */
   readonly total: number;
   /** The `continuation` for the next page; `undefined` on the last page. It can be used more than once. */
   readonly next: string | undefined;
@@ -53,7 +57,7 @@ export interface HistoryPage {
 
 type Caller = Pick<EndpointClient, "call">;
 
-/** Which page to read. `src/endpoint/history.rs` is the other side. */
+/** A request for one page of a history. The Rust side is in `src/endpoint/history.rs`. */
 interface PageQuery {
   readonly start: { cursor: Cursor } | { position: number } | { after: string } | { post: string };
   readonly author?: string | undefined;
@@ -61,7 +65,10 @@ interface PageQuery {
   readonly head?: string | null;
 }
 
-/** The header line of a page from the wasm module: where the history ends, its last record's hash, and where this page begins and ends. */
+/**
+ * The header line of a page from the wasm module: where the history ends, its last record's hash, and where this page
+ * starts and ends.
+ */
 interface PageHead {
   readonly end: Cursor;
   readonly head: string | null;
@@ -69,9 +76,9 @@ interface PageHead {
   readonly next: Cursor;
 }
 
-/** The lines of a page: the members, then records and re-anchors. */
+/** A page of a history as raw lines: the descriptor with the members, followed by records and re-anchors. */
 export interface HistoryLines extends PageHead {
-  /** The line that names the conversation and its members. */
+  /** The line that identifies the conversation and its members. */
   readonly descriptor: string;
   readonly items: readonly string[];
 }
@@ -116,12 +123,12 @@ function nextPageQuery(snapshot: Snapshot, { next, items }: HistoryLines): PageQ
   return within(snapshot, next);
 }
 
-/** Whether a position is at or past the end of a snapshot. */
+/** Returns whether a position is at or past the end of a snapshot. */
 function isEnd({ end }: Snapshot, [records, reanchors]: Cursor): boolean {
   return records >= end[0] && reanchors >= end[1];
 }
 
-/** The snapshots that an endpoint's continuations refer to. */
+/** The history snapshots that an endpoint's continuations (next-page tokens) refer to. */
 export class Snapshots {
   readonly #byId = new Map<string, Snapshot>();
 
@@ -140,7 +147,12 @@ export class Snapshots {
     return id;
   }
 
-  /** @throws {@link ConclaveError} `invalid-options` if it was released or is for another conversation. */
+  /**
+   * Decodes a continuation into its snapshot and position.
+   *
+   * @throws {@link ConclaveError} `invalid-options` if the snapshot has been released or belongs to another
+   *   conversation.
+   */
   resume(continuation: string, address: Address): { id: string; snapshot: Snapshot; cursor: Cursor } {
     const [id = "", records, reanchors] = typeof continuation === "string" ? continuation.split(".") : [];
     const snapshot = this.#byId.get(id);
@@ -192,7 +204,8 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
   #first: Promise<HistoryPage> | undefined;
 
   /**
-   * Use `Endpoint.history` instead. `isLazy` is true in a Durable Object.
+   * Creates a read of a history. Apps use `Endpoint.history` instead. `isLazy` is true in a Durable Object, where post
+   * content is parsed on demand to save memory.
    *
    * @internal
    */
@@ -228,7 +241,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     return this.then().finally(onEnd);
   }
 
-  /** Yields every post of the snapshot. Releases the snapshot when the loop ends or is left early. */
+  /** Yields every post of the snapshot. Releases the snapshot when the loop finishes or exits early. */
   async *[Symbol.asyncIterator](): AsyncGenerator<HistoryEntry, undefined, undefined> {
     const { after: _after, last: _last, ...again } = this.#options;
     let page = await this.#page(this.#options);
@@ -294,22 +307,26 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     return { start: { position: Math.max(end[0] - count, 0) }, end, head };
   }
 
-  /** Resolves with `undefined` if the conversation has not started. */
+  /** Reads one page of lines, or resolves with `undefined` if the conversation has not started. */
   #read(query: PageQuery, limit: number, signal: AbortSignal | undefined): Promise<HistoryLines | undefined> {
     return readLines(this.#client, this.#address, query, limit, signal).catch((thrown: unknown) => {
-      // A read by position names no post, so only the conversation can be missing.
+      // A read by position does not refer to a specific post, so `not-found` can only mean that the conversation does
+      // not exist.
       if ("position" in query.start && hasCode(thrown, "not-found")) return undefined;
       throw thrown;
     });
   }
 }
 
-/** The number of items that an export requests at a time. The wasm module copies a page several times, and its memory never shrinks. */
+/**
+ * The number of items that an export requests at a time. Kept small because the wasm module copies each page several
+ * times, and its memory never shrinks.
+ */
 const EXPORT_PAGE = 25;
 
 /**
- * Exports a bare history, which lacks the signed end of `ending.ts`: by default all of it. Builds the file from blobs, which the browser
- * may keep out of memory.
+ * Exports a bare history, without the signed ending that `ending.ts` adds. Covers the history up to `upTo`, or all of
+ * it by default. The file is assembled from blobs, which the browser can keep on disk instead of in memory.
  *
  * @internal
  */

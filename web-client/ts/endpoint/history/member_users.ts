@@ -1,6 +1,7 @@
 /**
- * A reader of an export wants to see users. But a device's *card*, the Registry's signed record of it, has only the hash of its user's id.
- * This finds the ids for the export's header, and checks each against that hash.
+ * Resolves the user ids of a conversation's devices for the header of an export. A device's agent card (the Registry's
+ * signed record of the device) contains only the hash of its user's id, so each id is looked up and then checked
+ * against that hash.
  */
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
@@ -11,13 +12,16 @@ import { userIdOf } from "../../rules/addresses.js";
 
 const LOOKUP_WAIT_MS = 10_000;
 
-/** The agent that exports. */
+/** The agent that is creating the export. */
 export interface Exporter {
   readonly user: UserAddress | undefined;
   readonly values: { get(key: string): Promise<unknown> };
 }
 
-/** Returns the user id of each device, and a sentence for each device whose user could not be found. */
+/**
+ * Returns the user id of each device among `members`. `missing` has a human-readable message for each device whose user
+ * could not be found.
+ */
 export async function usersOf(
   client: EndpointClient,
   members: Iterable<Member>,

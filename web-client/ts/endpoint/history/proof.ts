@@ -1,6 +1,6 @@
 /**
- * An app may have to show a third party that one post is real, without giving away the rest of the history. This builds the proof of one
- * post: what was signed, by whom, and a file with everything that is needed to check it.
+ * Builds the proof of a single post: what was signed, by whom, and a file with everything needed to verify it. This
+ * lets an app show a third party that one post is genuine without disclosing the rest of the history.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
@@ -17,7 +17,10 @@ import {
 } from "../../rules/evidence/certified.js";
 import { readLines } from "./history.js";
 
-/** "I checked this exact action and sign it and no other at its predecessor." */
+/**
+ * The statement that a member signs for an action (a proposal to append a post): "I checked this exact action and sign
+ * it and no other at its predecessor."
+ */
 export interface ActionSignatureStatement {
   readonly kind: "action_signature";
   readonly sharnessVersion: string;
@@ -25,7 +28,10 @@ export interface ActionSignatureStatement {
   readonly actionHash: string;
 }
 
-/** "I durably stored this exact record with a sufficient action certificate." */
+/**
+ * The statement that a member signs in a durability vote: "I durably stored this exact record with a sufficient action
+ * certificate."
+ */
 export interface DurabilityVoteStatement {
   readonly kind: "durability_vote";
   readonly sharnessVersion: string;
@@ -39,31 +45,35 @@ export interface DurabilityVoteStatement {
 export interface SignedStatement<Statement> {
   readonly agent: AgentAddress;
   readonly agentId: string;
-  /** The 64 bytes of the Ed25519 signature over `protected.payload` of the message. */
+  /** The 64-byte Ed25519 signature. It covers the JWS signing input of `message`, `protected.payload`. */
   readonly signature: Uint8Array;
   readonly statement: Statement;
   /** The complete signed message, as the member sent it. */
   readonly message: GeneralJws;
 }
 
-/** A certified post with everything that proves it. */
+/** A certified post, with all the evidence needed to verify it. */
 export interface PostProof extends HistoryEntry {
   /**
-   * The record core as canonical JSON: `recordHash` is `rch_` and the unpadded base64url of the SHA-256 of the text
-   * `org.social-harness/client/v2/record`, a zero byte, and this.
+   * The record core (the hashed part of the post's record), as canonical JSON. `recordHash` is `rch_` followed by the
+   * unpadded base64url SHA-256 of the concatenation of `org.social-harness/client/v2/record`, a zero byte and this
+   * string.
    */
   readonly recordCore: string;
-  /** The action signatures, by member. */
+  /** The members' signatures on the action that proposed the post, keyed by signer. */
   readonly signatures: ReadonlyMap<AgentAddress, SignedStatement<ActionSignatureStatement>>;
-  /** The durability votes, by member. */
+  /** The votes with which members confirmed that they had durably stored the post, keyed by voter. */
   readonly votes: ReadonlyMap<AgentAddress, SignedStatement<DurabilityVoteStatement>>;
-  /** The members with their cards as canonical JSON. */
+  /** The conversation's members and their agent cards, as canonical JSON. */
   readonly membership: string;
-  /** The post and its members, as a file for `verify(file, registryKey, { excerpt: true })`. */
+  /**
+   * An excerpt containing only the membership and this post, which can be checked with
+   * `verify(file, registryKey, { excerpt: true })`.
+   */
   readonly file: string;
 }
 
-/** How to ask for a proof. */
+/** Options for `Endpoint.proof`. */
 export interface ProofOptions {
   /** The post's author. Post ids are unique only per author; by default, the first post with the id is used. */
   readonly author?: AgentAddress;
@@ -99,9 +109,9 @@ export async function readProof(
 }
 
 /**
- * Cuts the core's text out of its record. Serializing it again would not work: JavaScript orders numeric keys
- * differently from canonical JSON. Only signatures and an anchor surround the core, so the two markers cannot match
- * there.
+ * Extracts the record core's original text from a serialised record. Serialising the parsed core again would not work,
+ * because JavaScript orders numeric keys differently from canonical JSON. The core is surrounded only by signatures and
+ * an anchor, so the two markers cannot match in the wrong place.
  */
 function recordCoreOf(line: string, { actionCertifiedRecord }: CertifiedRecord): string {
   const before = '"recordCore":';

@@ -1,6 +1,7 @@
 /**
- * A device's signed card names its user for ever, also after a thief has taken its key. So before an invitation is admitted in a user's
- * name, this asks the Registry whether the device is still in use.
+ * Checks with the Registry that a device is still in use before its invitation is admitted on the strength of who its
+ * user is. The device's signed agent card is not enough, because it identifies the user permanently, even after the key
+ * has been stolen.
  */
 import { delayAfter } from "../../backend/transport/retry.js";
 import { hasCode } from "../../rules/errors.js";
@@ -9,24 +10,30 @@ import { PromiseCache } from "../../rules/util/promise_cache.js";
 import { sleep, withDeadline } from "../../time/timer.js";
 import type { UserAnswer, UserRegistry } from "../user_registry.js";
 
-/** The longest time for one lookup, with its retries. */
+/** The timeout for one lookup, including its retries. */
 const LOOKUP_LIMIT = { ms: 30_000 };
 
 const ANSWERS_MAX = 256;
 
-/** Keeps its answers, so use a new instance for each new invitation. Invitations that were reported together may share one. */
+/**
+ * Looks up whether devices have been revoked. Responses are cached, so use a new instance for each new invitation.
+ * Invitations that were reported together may share an instance.
+ */
 export class DeviceStates {
   readonly #registry: UserRegistry;
   readonly #closed: AbortSignal | undefined;
   readonly #answers = new PromiseCache<AgentAddress, UserAnswer>(ANSWERS_MAX);
 
-  /** `closed` ends the lookups. */
+  /** Aborting `closed` cancels all lookups. */
   constructor(registry: UserRegistry, closed?: AbortSignal) {
     this.#registry = registry;
     this.#closed = closed;
   }
 
-  /** Whether a device is retired, suspended or no longer listed. Throws if the Registry does not answer. */
+  /**
+   * Returns whether a device is retired, suspended or no longer listed by the Registry. Throws if the Registry does not
+   * respond.
+   */
   async isRevoked(agent: AgentAddress): Promise<boolean> {
     const { devices } = await this.#answers.get(agent, () =>
       withDeadline(LOOKUP_LIMIT, this.#closed, (signal) => this.#lookUp(agent, signal)),

@@ -1,6 +1,7 @@
 /**
- * With `onReadable`, an app gets its endpoint while the store is still being checked (decision 0086). This is that endpoint's client. It
- * answers a few reads from the owner's offer. It holds every other call, and every event, until the opening has ended.
+ * The client behind the endpoint that an app receives through `onReadable`, while the store is still being verified
+ * (decision 0086). It serves a few kinds of read through the store owner's `EarlyOffer`, and queues all other calls and
+ * all events until opening has finished.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Level } from "../../rules/log/logger.js";
@@ -15,18 +16,35 @@ import { Ended } from "../../tabs/call_errors.js";
 import { CallQueue } from "../../tabs/call_queue.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
-/** The engine would give the same answers to these. */
+/**
+ * The operations that can be served while the store is being verified, because the engine would return the same
+ * results.
+ */
 const SAME_ANSWERS: readonly Operation[] = ["arrivals", "listValues", "readValue"];
 
-/** What views can use of an endpoint that the app has got through `onReadable`. */
+/**
+ * The interface through which views read a store that is still being verified. Available on an endpoint that the app
+ * received through `onReadable`.
+ */
 export interface EarlyStore {
-  /** It is `refused` if `Endpoint.open` has rejected. Nothing that was read before may be shown then. */
+  /**
+   * The progress of opening. `refused` means that `Endpoint.open` has rejected, and that nothing read earlier may still
+   * be shown.
+   */
   readonly phase: "checking" | "open" | "refused";
-  /** Resolves when the endpoint is open and its `state` is complete. Rejects with the error that has ended the opening. */
+  /**
+   * Resolves when the endpoint is open and its `state` is complete. Rejects with the error that caused opening to fail.
+   */
   readonly opened: Promise<void>;
-  /** The conversations that `history` can read, with their numbers of posts. Those of strangers and blocked agents are missing. */
+  /**
+   * The number of posts in each conversation that `history` can read. Conversations with strangers and blocked agents
+   * are omitted.
+   */
   readonly posts: ReadonlyMap<Address, number>;
-  /** Like `Endpoint.history`, without continuations. Resolves with `undefined` if only the engine can answer. */
+  /**
+   * Like `Endpoint.history`, but does not support continuations. Resolves with `undefined` if the read has to wait for
+   * the engine.
+   */
   history(address: Address, options: HistoryOptions): Promise<HistoryPage | undefined>;
 }
 
@@ -40,14 +58,17 @@ export class EarlyClient implements EndpointClient, EarlyStore {
   readonly close: EndpointClient["close"];
   readonly #client: EndpointClient;
   readonly #offer: EarlyOffer;
-  /** Resolves when no early read can be expected any more. */
+  /** Resolves when opening has succeeded or failed, after which pending early reads are no longer awaited. */
   readonly #ended = settlementOf(this.opened).then(() => undefined);
   readonly #heldCalls = new CallQueue();
-  /** Each passes some events to their watcher. They come only between the engine's start and the end of the opening. */
+  /**
+   * Callbacks that each deliver a deferred batch of events to its watcher. Events are deferred only between the start
+   * of the engine and the end of opening.
+   */
   readonly #heldEvents: (() => void)[] = [];
   #phase: EarlyStore["phase"] = "checking";
 
-  /** The caller must call `pass` or `refuse` when the opening ends. */
+  /** The caller must call `pass` if opening succeeds, or `refuse` if it fails. */
   constructor(client: EndpointClient, offer: EarlyOffer) {
     this.#client = client;
     this.#offer = offer;
@@ -65,7 +86,10 @@ export class EarlyClient implements EndpointClient, EarlyStore {
     return this.#phase;
   }
 
-  /** The endpoint is open. In this step, the watchers learn its state and that they must read everything again. */
+  /**
+   * Marks the endpoint as open, and releases the queued calls and events. The events tell the watchers, synchronously,
+   * the endpoint's state and that they must reload everything.
+   */
   pass(): void {
     this.#phase = "open";
     this.#heldCalls.connect({ call: (...call) => this.#client.call(...(call as Parameters<EndpointClient["call"]>)) });
@@ -73,7 +97,10 @@ export class EarlyClient implements EndpointClient, EarlyStore {
     this.#opened.resolve();
   }
 
-  /** `Endpoint.open` rejects with `thrown`, and has closed the client. Anything but our error is the reason of the app's signal. */
+  /**
+   * Marks opening as failed, and rejects the queued calls. `thrown` is what `Endpoint.open` rejects with, having
+   * already closed the client: either a `ConclaveError` or the abort reason of the app's signal.
+   */
   refuse(thrown: unknown): void {
     const ended = new Ended(thrown instanceof ConclaveError ? thrown : undefined);
     this.#phase = "refused";
@@ -92,7 +119,7 @@ export class EarlyClient implements EndpointClient, EarlyStore {
     if (this.#phase !== "checking") return undefined;
     const call = async <O extends Operation>(operation: O, args: ArgumentsOf<O>) =>
       ((await this.#read(operation, args)) as ResultOf<O> | undefined) ?? Promise.reject(new Error("no early answer"));
-    // Expected: that error.
+    // Expected: the "no early answer" error from `call` above.
     return new History({ call }, new Snapshots(), address, options).catch(() => undefined);
   }
 

@@ -1,7 +1,7 @@
 /**
- * Any stranger can begin a conversation with an agent, so the app decides which ones to accept. This applies its options `accept` and
- * `known`; the rules are in the engine. `applyInvitationOptions` runs in the caller's context, because a function cannot be passed to
- * the worker or tab that runs the engine.
+ * Applies the `accept` and `known` options, with which an app decides which strangers may start a conversation with its
+ * agent. The engine enforces the rules, but `applyInvitationOptions` runs in the caller's context, because an `accept`
+ * function cannot be passed to the worker or tab that runs the engine.
  */
 import { errorFields } from "../../rules/log/line.js";
 import type { Policy } from "../../owner/settings.js";
@@ -16,10 +16,10 @@ import type { RawInvitation } from "../../wasm/results.js";
 import type { UserRegistry } from "../user_registry.js";
 import { DeviceStates } from "./device_states.js";
 
-/** The most calls of the `accept` function that run at once. */
+/** The maximum number of concurrent calls to the app's `accept` function. */
 const DECISIONS_MAX = 8;
 
-/** How many authors are remembered as compared with the users in `known`. */
+/** The maximum size of the cache of authors that have already been checked against the users in the `known` option. */
 const CHECKED_AUTHORS_MAX = 1_024;
 
 const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>>(
@@ -27,7 +27,11 @@ const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>
   (message) => invalidOptions(`in \`quotaBytes\`, ${message}`),
 );
 
-/** @throws `invalid-options` */
+/**
+ * Validates the invitation options and converts them to the engine's `Policy`.
+ *
+ * @throws `invalid-options`
+ */
 export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = false }: InvitationOptions): Policy {
   if (typeof sleeps !== "boolean") throw invalidOptions("`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
@@ -69,7 +73,10 @@ export function invitationOf(
   };
 }
 
-/** The members whose signed cards name these users, also the retired ones. It needs no lookup, so a stranger causes none. */
+/**
+ * Returns the members of a conversation whose signed agent cards identify them as devices of `users`, including retired
+ * devices. It makes no Registry lookup, so a stranger cannot use it to trigger one.
+ */
 async function devicesIn(client: EndpointClient, address: Address, users: readonly UserAddress[]) {
   if (!users.every(userIdOf)) throw new ConclaveError("invalid-address", "a user's address is `user:ID`");
   const wanted = await Promise.all(users.map((user) => principalOf(idOf(user))));
@@ -78,7 +85,7 @@ async function devicesIn(client: EndpointClient, address: Address, users: readon
 }
 
 /**
- * Applies the options `known` and `accept` until the endpoint ends.
+ * Applies the `known` and `accept` options until the endpoint closes.
  *
  * @internal
  */
@@ -95,8 +102,8 @@ export function applyInvitationOptions(
 }
 
 /**
- * Makes agents known, and each device of these users when it writes, unless it is retired or suspended. A lookup that fails is
- * repeated after a reconnect, and when that agent writes.
+ * Marks `agents` as known, and does the same for each device of `users` when it writes to the local agent, unless the
+ * device is retired or suspended. A failed lookup is retried after a reconnect, and when the agent in question writes.
  */
 function introduce(
   client: EndpointClient,
@@ -143,13 +150,16 @@ async function isFromRevokedDevice(client: EndpointClient, states: DeviceStates,
   return devices.some(([device]) => device === from) && states.isRevoked(from);
 }
 
-/** Asks `rule` about each invitation that begins to wait. No rule can admit that of a retired or suspended device. */
+/**
+ * Calls `rule` for each invitation that starts waiting, and admits those for which it returns `true`. An invitation
+ * from a retired or suspended device is never admitted.
+ */
 function decideBy(
   client: EndpointClient,
   newStates: () => DeviceStates,
   rule: (invitation: Invitation) => boolean | Promise<boolean>,
 ): void {
-  // The engine limits the invitations, and reports each one that it drops.
+  // This map is bounded, because the engine limits the number of invitations and reports each one that it drops.
   const undecided = new Map<Address, { invitation: RawInvitation; states: DeviceStates }>();
   let running = 0;
   const decide = async (): Promise<void> => {
@@ -157,7 +167,7 @@ function decideBy(
     for (const [address, { invitation, states }] of undecided) {
       undecided.delete(address);
       try {
-        // The rule comes first, so that a stranger whom it refuses causes no lookup.
+        // Call the rule first, so that a stranger whom it rejects does not trigger a Registry lookup.
         if ((await rule(invitationOf(client, states, invitation))) !== true) continue;
         if (await isFromRevokedDevice(client, states, invitation))
           client.log.warn("invitation of a retired or suspended device refused", { conversation: address });

@@ -1,7 +1,7 @@
 /**
- * An agent must never run in two places, because the copies could sign different posts for one position. So it *moves*: it ends for good in
- * its store, and travels as an encrypted file. This implements both ends, `Endpoint.move` and `Endpoint.arrive`. `hosts/keys/move.ts` copies
- * the store.
+ * Implements `Endpoint.move` and `Endpoint.arrive`. An agent must never run in two places, because the copies could
+ * sign different posts for the same position. *Moving* an agent therefore disables it permanently in its old store, and
+ * transfers it as an encrypted file. The store itself is copied by `hosts/keys/move.ts`.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Host } from "../../hosts/host.js";
@@ -14,7 +14,9 @@ import { abortable } from "../../rules/util/abort.js";
 import { identify } from "../../deployment/deployment.js";
 import { connectionOf } from "./opening.js";
 
-/** Ends the agent in its store, and returns its file. */
+/**
+ * Permanently disables the agent in its store, and returns the encrypted file with which it can be set up elsewhere.
+ */
 export async function moveAgent(
   host: Host,
   { url, store, user }: EndpointSettings,
@@ -24,14 +26,14 @@ export async function moveAgent(
   if (user !== undefined) throw invalidOptions("a device does not move: log in on the other one");
   checkPassphrase(passphrase);
   await client.call("retire", [url]).catch((thrown: unknown) => {
-    // The end of the endpoint can overtake the response.
+    // The endpoint may shut down with `moved` before the response arrives.
     if (!(thrown instanceof ConclaveError && thrown.code === "moved")) throw thrown;
   });
   await client.closed;
   return packStore(host, store, passphrase);
 }
 
-/** Creates the store of a moved agent, and returns the options that open it. */
+/** Creates a store from the file of a moved agent, and returns the options for opening it. */
 export async function unpackAgent<Opened>(
   file: Blob | BufferSource,
   passphrase: string,
@@ -39,7 +41,7 @@ export async function unpackAgent<Opened>(
 ): Promise<OpeningOptions<Opened>> {
   const [host, named] = selectHost(options);
   const { backend, url, signal, credential, headers, fetch } = options;
-  // A stranger's file could name any server.
+  // An untrusted file could contain the URL of any server.
   if ((backend ?? url) === undefined && (credential ?? headers ?? fetch) !== undefined) {
     throw invalidOptions("pass `url` too: credentials are not sent to an address from a file");
   }
@@ -47,7 +49,7 @@ export async function unpackAgent<Opened>(
   const name = moved.agent.agent_name;
   if ((options.name ?? name) !== name) throw invalidOptions(`the file has the agent ${name}: leave out \`name\``);
   const address = backend === undefined ? (url ?? moved.url) : url;
-  // The caller has chosen this agent for this address. The server had no say in that.
+  // The address counts as confirmed, because the caller paired this agent with it and the server had no say.
   const opening = { confirmAddress: true, ...options, name, url: address } as OpeningOptions<Opened>;
   const connection = connectionOf(opening);
   await unpackStore(

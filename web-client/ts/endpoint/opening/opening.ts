@@ -1,6 +1,6 @@
 /**
- * When an app calls `Endpoint.open`, another tab may already run the engine for that store, as its *owner*. So this checks the options,
- * finds the store, and then attaches to the owner or becomes it.
+ * Implements `Endpoint.open`. It validates the options and finds the store, then either attaches to the *store owner*
+ * (the tab that already runs the engine for that store) or becomes the owner itself.
  */
 import { settlementOf } from "../../rules/util/settlement.js";
 import { createLog } from "../log.js";
@@ -38,10 +38,10 @@ import type { UserRegistry } from "../user_registry.js";
 import { applyInvitationOptions, parsePolicy } from "./invitations.js";
 import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
 
-/** Asks the Registry to make the name of a new device. */
+/** The placeholder name that asks the Registry to generate a name for a new device. */
 const NEW_DEVICE = "u-new";
 
-/** What opening needs to know of the endpoint that it returns. */
+/** The parts of `Endpoint` that `openEndpoint` uses. */
 interface Named {
   readonly name: string;
   readonly address: string;
@@ -56,7 +56,10 @@ type Create<Opened> = (
   connection: Connection,
 ) => Opened;
 
-/** See `Endpoint.open`. `create` runs as soon as the store can be read or has an owner, so that the endpoint misses no event. */
+/**
+ * Implements `Endpoint.open`. `create` constructs the endpoint, and is called as soon as the store is readable or has
+ * an owning tab, so that the endpoint misses no events.
+ */
 export async function openEndpoint<Opened extends Named>(
   options: OpeningOptions<Opened>,
   create: Create<Opened>,
@@ -69,7 +72,8 @@ export async function openEndpoint<Opened extends Named>(
       create(host, settings, new ReadOnlyClient(client), connection),
     );
   if (typeof credential !== "function") return join(options, create);
-  // The function's error would reach the caller only as text, through the wasm module and perhaps a worker.
+  // Capture the error thrown by `credential`. Otherwise it would reach the caller only as text, after passing through
+  // the wasm module and possibly a worker.
   let cause: unknown;
   const watched = async (): Promise<string> => {
     try {
@@ -84,7 +88,7 @@ export async function openEndpoint<Opened extends Named>(
   });
 }
 
-/** However the opening ends, a worker that was started early and never used ends with it. */
+/** Runs `joinStore`, then terminates any preloaded worker that was never used, whether or not opening succeeded. */
 function join<Opened extends Named>(options: OpeningOptions<Opened>, create: Create<Opened>): Promise<Opened> {
   const opening = new AbortController();
   return joinStore(options, create, opening.signal).finally(() => opening.abort());
@@ -96,7 +100,7 @@ async function joinStore<Opened extends Named>(
   openingEnded: AbortSignal,
 ): Promise<Opened> {
   const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
-  // The lines get their name below, because a device learns it from its login.
+  // The log is given its name further down, because a device learns that name from its login.
   let log = createLog(options.logger);
   const phases = new Set<OpeningProgress["phase"]>();
   const offered = new Deferred<EarlyOffer>();
@@ -130,12 +134,13 @@ async function joinStore<Opened extends Named>(
   // Not awaited, because some browsers prompt the user.
   void requestPersistence();
   const startWorker = host === browser ? workerStarter(options, onOpening, openingEnded) : undefined;
-  // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
+  // Preload the wasm module, which is also needed if this tab takes over the store later. A load failure is reported
+  // when the module is needed.
   if (startWorker === undefined && isPlatform(host)) void settlementOf(loadCore(wasm));
   const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;
   log = log.child(login?.user ?? String(name));
   const connection = beforeLogin.withLog(log);
-  // Whose store it is: a user's, or a named agent's. This is not the tab that runs the engine.
+  // The user or named agent that the store belongs to, not to be confused with the owning tab, which runs the engine.
   const owner = login?.principalId ?? String(name);
   const choice: StoreChoice =
     named === undefined ? await abortable(chooseStore(host, connection, owner, signal), signal) : { store: named };
@@ -174,14 +179,16 @@ async function joinStore<Opened extends Named>(
     try {
       const registered = name ?? (await client.call("name", [], signal));
       const endpoint = early ?? endpointOf(registered, client);
-      // A restart during the check registers a new device if the site's data was cleared meanwhile.
+      // If the site's data was cleared and the engine restarted while the store was being verified, a new device has
+      // been registered.
       if (endpoint.name !== registered) throw storeDeleted();
-      // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
+      // The owning tab may use a different address and credential, so each tab checks its own by fetching the
+      // Registry's key. A tab that has just registered has already done so.
       const key = phases.has("registering")
         ? undefined
         : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
       if (key !== undefined) await client.call("checkRegistryKey", [key], signal);
-      // The owner answers in order, so `state` is complete after this response.
+      // The store owner responds in order, so `state` is complete once this call returns.
       await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
       await choice.remember?.();
       applyInvitationOptions(client, endpoint.userRegistry, options);
@@ -197,7 +204,7 @@ async function joinStore<Opened extends Named>(
   if (!offer) return finish();
   const earlyClient = new EarlyClient(client, offer);
   const early = endpointOf(offer.name, earlyClient);
-  // On its own, so that an error of the app is reported and does not end the opening.
+  // Run the callback in its own microtask, so that an exception from the app is reported without aborting the opening.
   queueMicrotask(() => signal?.aborted || onReadable?.(early));
   await finish(early).catch((thrown: unknown) => {
     earlyClient.refuse(thrown);
@@ -221,7 +228,9 @@ export function connectionOf({ url, backend, credential, credentials, headers, f
   return connectTo(url ?? "", credential, { credentials, headers, fetch });
 }
 
-/** Asks the browser not to evict this origin's storage. The browser may decline, and workers cannot ask. */
+/**
+ * Asks the browser not to evict this origin's storage, and returns whether it agreed. Workers cannot make this request.
+ */
 async function requestPersistence(): Promise<boolean> {
   try {
     return await navigator.storage.persist();

@@ -1,9 +1,9 @@
 /**
- * With `readOnly`, an app can look at a store, such as a backup, without changing it or signing anything in the agent's name. This
- * prepares the options for that. Start at `readOnlyOptions`.
+ * Implements the `readOnly` option, which lets an app inspect a store, such as a backup, without modifying it or
+ * signing anything in the agent's name. Start at `readOnlyOptions`.
  *
- * The engine runs as usual, but on a snapshot of the store in memory, and with a `fetch` that sends nothing. So nothing that it writes
- * or signs can leave it. `ReadOnlyClient` refuses the app's calls that would need either.
+ * The engine runs as usual, but on an in-memory snapshot of the store and with a `fetch` that sends nothing, so nothing
+ * that it writes or signs can escape. `ReadOnlyClient` rejects the app's calls that would need to write or sign.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
@@ -22,7 +22,10 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 const REASON = "the endpoint is open for reading only";
 
-/** Every other operation is refused, also one that is added later. Those that ask the Registry fail as they do offline. */
+/**
+ * The operations allowed on a read-only endpoint. All others, including any added later, are rejected. Allowed
+ * operations that query the Registry fail as they would offline.
+ */
 const READS: readonly Operation[] = [
   "arrivals",
   "awaited",
@@ -44,16 +47,20 @@ const READS: readonly Operation[] = [
   "statistics",
 ];
 
-/** The keys in `Endpoint.values` that views write while they read a history. They change only in the snapshot. */
+/**
+ * The prefix of the keys in `Endpoint.values` that views write while reading a history. These writes are allowed, and
+ * affect only the snapshot.
+ */
 const DERIVED_PREFIX = "users/counted/";
 
 const refusal = (): ConclaveError =>
   new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);
 
 /**
- * Returns the options that open a snapshot of the selected store. It asks nobody who is logged in, so the caller must say whose it is.
+ * Returns the options for opening a snapshot of the selected store. The login is not consulted, so the caller must
+ * identify the store with `user` or `name`.
  *
- * @throws `not-found` if there is no such store.
+ * @throws `not-found` if the store does not exist.
  */
 export async function readOnlyOptions<Opened>(
   options: OpeningOptions<Opened>,
@@ -71,7 +78,8 @@ export async function readOnlyOptions<Opened>(
   const { registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm } = options;
   const kept = { name, user, registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm };
   const fetch = () => Promise.reject(refusal());
-  // A new address needs confirming only because it would see the agent's signed token, and nothing is sent here.
+  // A new address needs confirmation only because its server would see the agent's signed token, and a read-only
+  // endpoint sends nothing.
   return {
     ...kept,
     url,
@@ -81,7 +89,10 @@ export async function readOnlyOptions<Opened>(
   } as OpeningOptions<Opened>;
 }
 
-/** A host that reads the key and the kept files of `store` at `host`, and writes nothing there. */
+/**
+ * Returns a host that serves `snapshot` as the store. It reads the key and the cached files of `store` from `host`, but
+ * never writes to `host`.
+ */
 function snapshotHost(host: Host, store: string, snapshot: MemoryDatabase): Host {
   const databases = new Map([[PASSED_STORE, snapshot]]);
   const refuse = () => Promise.reject(refusal());
@@ -107,7 +118,10 @@ function snapshotHost(host: Host, store: string, snapshot: MemoryDatabase): Host
   };
 }
 
-/** Reading a kept file also records its use. This drops that write. */
+/**
+ * Wraps a database so that writes are silently discarded. This is needed because reading a cached file also records
+ * that the file was used.
+ */
 const withoutWrites = (database: Database): Database => ({
   version: database.version,
   tables: database.tables,
@@ -116,7 +130,7 @@ const withoutWrites = (database: Database): Database => ({
   close: () => database.close(),
 });
 
-/** Passes on the calls that only read, and reports the endpoint as offline for good. */
+/** A client that forwards read-only calls, rejects all others, and reports the endpoint as permanently offline. */
 export class ReadOnlyClient implements EndpointClient {
   readonly isReadOnly = true;
   readonly log: EndpointClient["log"];

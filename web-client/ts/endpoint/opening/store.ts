@@ -1,6 +1,6 @@
 /**
- * Some tasks, such as deleting or inspecting a store, must work even if its endpoint cannot open. The static methods of `Endpoint`
- * call {@link Store} for them, and document each step.
+ * Operations on a store that must work even if its endpoint cannot open, such as deleting or inspecting it. The static
+ * methods of `Endpoint` delegate to {@link Store}, and document each operation.
  */
 import { checkOpenOptions, type SetupOptions } from "./open_options.js";
 import { throwFromCore } from "../../wasm/core_errors.js";
@@ -21,14 +21,14 @@ import type { StoreInspection } from "../../wasm/results.js";
 import type { UserAddress } from "../../rules/types.js";
 
 /**
- * The options of `Endpoint.open` that apply however the store is selected.
+ * The options of `Endpoint.open` that apply regardless of how the store is selected.
  * @inline
  */
 interface StoreAccess extends Pick<SetupOptions, "wasm" | "confirmAddress"> {}
 
 /**
- * Selects a store: by `url` and `name`, by `url` and `user`, by `storageName`, or by its file. With only `url`, it is the store of
- * the user who is logged in. A store in memory needs `store`, and `url` or `storageName`.
+ * Selects a store by `url` and `name`, by `url` and `user`, by `storageName`, or by its file path. `url` alone selects
+ * the store of the logged-in user. An in-memory store requires `store` together with `url` or `storageName`.
  */
 export type StoreOptions = StoreAccess &
   (
@@ -43,19 +43,22 @@ export type StoreOptions = StoreAccess &
     | { readonly store: string | URL }
   );
 
-/** One agent's store, which need not exist. */
+/** A handle to one agent's store, which may not exist. */
 export interface Store {
-  /** Reports what opening would do. Writes nothing, and takes no lock. */
+  /** Reports what opening the store would do, without writing anything or taking a lock. */
   inspect(): Promise<StoreInspection>;
-  /** Puts back the backup from before a failed migration. */
+  /** Restores the backup that was taken before a failed migration. */
   restore(): Promise<void>;
-  /** Deletes the store, its backup, its kept files and its key. */
+  /** Deletes the store, its backup, its cached files and its key. */
   reset(): Promise<void>;
-  /** Makes the file of an agent that has moved. */
+  /** Creates the encrypted transfer file of an agent that `Endpoint.move` has already disabled in this store. */
   moveFile(passphrase: string): Promise<Blob>;
 }
 
-/** The store that a caller's options select. Each method finds it anew, which may need a call to the deployment. */
+/**
+ * The store selected by a caller's options. Each method locates the store again, which may require a request to the
+ * deployment.
+ */
 export class SelectedStore implements Store {
   readonly #options: StoreOptions;
 
@@ -79,7 +82,8 @@ export class SelectedStore implements Store {
   }
 
   async reset(): Promise<void> {
-    // A remembered identifier may be that of an earlier deployment at this address, and deleting its key cannot be undone.
+    // Fetch the deployment's identifier afresh. A cached one may belong to an earlier deployment at this address, and
+    // deleting the wrong store's key cannot be undone.
     const [host, name] = await this.#find((_, connection) => fetchIdentifier(connection));
     await this.#requireKnownAddress(host, name);
     await host.withLock(name, async () => {
@@ -93,7 +97,11 @@ export class SelectedStore implements Store {
     return packStore(...(await this.#find(identify)), passphrase);
   }
 
-  /** A server that repeats another deployment's identifier must not select that deployment's store for deletion. */
+  /**
+   * Throws `address-unconfirmed` if the store was selected by a `url` at which it has never been opened, unless
+   * `confirmAddress` is set. Otherwise a server could have another deployment's store deleted by claiming that
+   * deployment's identifier.
+   */
   async #requireKnownAddress(host: Host, store: string): Promise<void> {
     const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
     if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
@@ -109,7 +117,10 @@ export class SelectedStore implements Store {
     );
   }
 
-  /** The store's host, and its name there. `identifierOf` is called only if the options select the store by `url`. */
+  /**
+   * Returns the store's host and the store's name on that host. `identifierOf` is called only if the options select the
+   * store by `url`.
+   */
   async #find(identifierOf: typeof identify): Promise<[Host, string]> {
     const [host, named] = selectHost(this.#options);
     if (named !== undefined) return [host, named];
@@ -117,7 +128,7 @@ export class SelectedStore implements Store {
     if (url === undefined || (name !== undefined && (typeof name !== "string" || user !== undefined)))
       throw invalidOptions("pass a `storageName`, or a `url` with at most one of `name` and `user`");
     const connection = connectTo(url, name === undefined ? credential : undefined, http);
-    // A given user need not be logged in: an app may delete the store after signing out.
+    // An explicitly given user need not be logged in, because an app may delete the store after signing out.
     const owner = name ?? (await (user === undefined ? findLogin(connection, user) : loginOf(user))).principalId;
     return [host, await host.defaultStore(await identifierOf(host, connection), connection.url, owner)];
   }

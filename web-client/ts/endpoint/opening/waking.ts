@@ -1,15 +1,18 @@
 /**
- * A connection can break or recover without a sign, and the endpoint would notice only at its next timeout. So this makes it check at once
- * when the browser goes offline or online, or the page becomes visible. (A frozen page reopens its endpoint instead; see
- * `tabs/tab_client.ts`.)
+ * Makes the endpoint check its connection immediately when the browser goes offline or online, or the page becomes
+ * visible. A connection can break or recover silently, and the endpoint would otherwise notice only at its next
+ * timeout. (A frozen page reopens its endpoint instead; see `tabs/tab_client.ts`.)
  */
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
-/** Wakes the endpoint on each of those events, until it ends. */
+/**
+ * Makes the endpoint check its connection whenever the browser goes online or offline or the page becomes visible,
+ * until the endpoint closes.
+ */
 export function watchForWaking(client: EndpointClient): void {
   const wake = () => void client.call("wake", []).catch(client.log.onFailure("waking the endpoint"));
   const listen = (target: EventTarget | undefined, type: string, listener: () => void): void => {
-    // Not the option `signal`: jsdom refuses a signal of Node's.
+    // The `signal` option is avoided here, because jsdom rejects Node's `AbortSignal`.
     target?.addEventListener?.(type, listener);
     void client.closed.then(() => target?.removeEventListener?.(type, listener));
   };

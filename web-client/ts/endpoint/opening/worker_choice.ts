@@ -1,4 +1,7 @@
-/** The engine's work would block a page, so it runs in a worker where it can. This decides whether it does, and in which worker. */
+/**
+ * Decides whether the engine runs in a worker, and in which one. A worker is used where possible, because the engine
+ * would otherwise block the page.
+ */
 import { errorFields } from "../../rules/log/line.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import { startDedicated, startShared } from "../../worker_starters.js";
@@ -21,8 +24,8 @@ import { isUrl } from "../../rules/util/kinds.js";
 type WorkerStarter = (settings: EndpointSettings, visit: PageVisit) => Promise<RunningWorker | undefined>;
 
 /**
- * Returns the function that starts a worker, or `undefined` if the endpoint should run in this context. The package's dedicated worker
- * begins to load at once, and is given up if `openingEnded` aborts before it is used.
+ * Returns a function that starts a worker, or `undefined` if the endpoint should run in this context. The package's
+ * dedicated worker starts loading immediately, and is discarded if `openingEnded` aborts before it is used.
  */
 export function workerStarter(
   options: OpeningOptions,
@@ -38,7 +41,7 @@ export function workerStarter(
   if (worker !== "shared" && worker !== "dedicated" && !isOwn) throw invalidOptions("`worker` is none of its values");
   const conflict = conflictWithWorker(options);
   if (conflict !== undefined) throw invalidOptions(conflict);
-  // Some contexts, such as certain workers, cannot start a worker. The endpoint then runs here.
+  // Some contexts, such as certain workers, cannot start a worker, so the endpoint runs in the current context.
   if (!isOwn && typeof Worker === "undefined") return undefined;
   const address = isUrl(wasm) || typeof wasm === "string" ? new URL(String(wasm), location.href).href : wasm;
   const choice = isOwn
@@ -61,8 +64,9 @@ export function workerStarter(
 }
 
 /**
- * Uses a dedicated worker if a page can start one. The page compiles the module and posts it. So all its endpoints share one
- * download, and the page can take over without the network.
+ * Returns the worker starter for when the `worker` option is omitted, which uses a dedicated worker if the page can
+ * start one. The page compiles the wasm module and posts it to the worker, so that all of the page's endpoints share
+ * one download and the page can take over while offline.
  */
 function defaultStarter(
   options: OpeningOptions,
@@ -72,7 +76,7 @@ function defaultStarter(
   if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined)
     return undefined;
   const http = parseHttpOptions(options);
-  // Start both downloads now. A failure is reported when the worker is needed.
+  // Start downloading both the wasm module and the worker now. A failure is reported when the worker is needed.
   void settlementOf(compileCore(options.wasm));
   const start = preload(startDedicated, openingEnded);
   return async (settings, visit) => {
@@ -80,7 +84,8 @@ function defaultStarter(
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
       return await runInWorker(start, withModule, options.credential, http, onOpening, visit);
     } catch (thrown) {
-      // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
+      // Fall back to the page if the worker did not start or cannot receive the module. If the error had another cause,
+      // the page will run into it too.
       if (!hasCode(thrown, "module-unavailable", "invalid-options")) throw thrown;
       visit.log.info("no worker can start, so the page runs the endpoint", errorFields(thrown));
       return undefined;
@@ -88,7 +93,7 @@ function defaultStarter(
   };
 }
 
-/** Explains which option rules out a worker, if one does. */
+/** Returns an error message if one of the options is incompatible with running in a worker. */
 function conflictWithWorker({ backend, fetch, share }: OpeningOptions): string | undefined {
   if (backend !== undefined) return "a worker has a connection of its own: give it `url` and not `backend`";
   if (fetch !== undefined)

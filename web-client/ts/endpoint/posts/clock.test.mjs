@@ -1,4 +1,4 @@
-// Which clock dates a post.
+// Tests which clock is used to timestamp a post.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,10 @@ import { HOUR_MS } from "../../rules/util/time.ts";
 
 const START = 1_000 * HOUR_MS;
 
-/** A tab on a device whose clock is `device.ahead` hours ahead. `device.slept` hours have passed, which its monotonic clock has missed. */
+/**
+ * Simulates a tab on a device whose clock is `device.ahead` hours fast. `device.slept` is the number of hours spent
+ * asleep, which the monotonic clock has not counted.
+ */
 function tabOn(t, device) {
   const trueTime = () => START + (device.slept ?? 0) * HOUR_MS;
   t.mock.method(performance, "now", () => 0);

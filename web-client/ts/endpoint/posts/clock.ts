@@ -1,13 +1,14 @@
 /**
- * A device's clock can be wrong, so this gives a tab the deployment's time. Only the tab that runs the engine stays connected to the
- * deployment, so this asks that tab for the offset: after each connection, and after each jump of the local clock.
+ * Provides a tab with the deployment's time, because a device's own clock can be wrong. Only the owning tab stays
+ * connected to the deployment, so the clock offset is requested from that tab after each connection and after each jump
+ * of the local clock.
  */
 import type { Events } from "../events.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { ClockOffset, TOLERANCE_MS } from "../../time/offset.js";
 
 /**
- * Returns `Endpoint.now` and `Endpoint.checkedNow`.
+ * Returns the implementations of `Endpoint.now` and `Endpoint.checkedNow`.
  *
  * @internal
  */

@@ -1,6 +1,7 @@
 /**
- * Only one loop may read `Endpoint.messages`, but other code also needs to see the unacknowledged messages. `Endpoint.inbox` reads them
- * by their `sequence`, so any number of readers can do that, and none takes a message from that loop.
+ * Implements `Endpoint.inbox`. Only one loop may read `Endpoint.messages`, but other code also needs to see the
+ * unacknowledged messages. The inbox is therefore read by `sequence`, which supports any number of readers and never
+ * takes a message away from that loop.
  */
 import { invalidOptions } from "../../rules/errors.js";
 import { INBOX_PAGE_MAX } from "../../owner/messages.js";
@@ -8,14 +9,15 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
 import { toDelivery } from "./messages.js";
 
-/** How to read the inbox. */
+/** Options for `Endpoint.inbox`. */
 export interface InboxOptions {
-  /** Skips deliveries with a lower `sequence`. */
+  /** The `sequence` to start at. Deliveries with a lower `sequence` are skipped. */
   readonly from?: number;
-  /** Waits for new messages after the last one. By default the iteration ends there. */
+  /** Whether to wait for new messages after the last one. By default, the iteration ends there. */
   readonly follow?: boolean;
   /**
-   * Reads many deliveries with one call, so one may have been acknowledged by the time it is yielded. It takes no option but `from`.
+   * Whether to read deliveries in batches, in which case a delivery may already be acknowledged by the time it is
+   * yielded. All other options except `from` are then ignored.
    *
    * @internal
    */
@@ -25,7 +27,7 @@ export interface InboxOptions {
 }
 
 /**
- * See `Endpoint.inbox`.
+ * Implements `Endpoint.inbox`.
  *
  * @internal
  */

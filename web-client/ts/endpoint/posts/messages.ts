@@ -1,8 +1,9 @@
 /**
- * An app reads its messages with `for await`, and may leave the loop or abort it at any time. This is that iterator, for
- * `Endpoint.messages`. It takes the agent's one subscription at the first read, and frees it however the loop ends.
+ * The async iterator returned by `Endpoint.messages`. An app may break out of its `for await` loop or abort it at any
+ * time, so the iterator acquires the agent's only subscription on the first read, and releases it however the loop
+ * ends.
  *
- * It yields *deliveries*: messages that come again until the app acknowledges them.
+ * It yields *deliveries*: messages that are redelivered until the app acknowledges them.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { settlementOf } from "../../rules/util/settlement.js";
@@ -12,14 +13,14 @@ import type { Delivery, Message } from "../../rules/types.js";
 import type { AsyncReader } from "../../rules/util/async_reader.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 
-/** How to read messages. */
+/** Options for `Endpoint.messages`. */
 export interface MessagesOptions {
   /**
-   * Makes this loop the agent's reader if there is another, instead of failing with `already-listening`. Pass it in a page, which
-   * can be hot reloaded or opened twice.
+   * Takes over from any other loop that is reading the agent's messages, instead of failing with `already-listening`.
+   * Use this in a page, which may be hot reloaded or opened twice.
    *
    * - An older loop in this page ends.
-   * - An older loop in another tab or process finishes its message and pauses. It continues when this loop ends.
+   * - An older loop in another tab or process finishes its current message and pauses. It resumes when this loop ends.
    */
   readonly takeOver?: boolean;
   /** Ends the iteration. */
@@ -27,7 +28,8 @@ export interface MessagesOptions {
 }
 
 /**
- * Iterates deliveries: the backlog in the order it was certified here, then live ones, without gap or repetition.
+ * An iterator over deliveries. It yields the backlog in the order in which it was certified locally, then live
+ * deliveries, without gaps or duplicates.
  *
  * @internal
  */
@@ -36,7 +38,7 @@ export class Messages implements AsyncReader<Delivery> {
   readonly #takesOver: boolean;
   #subscription: DeliverySubscription | undefined;
   #ended = false;
-  /** The latest call of `next`, until it settles. */
+  /** The promise of the most recent call to `next`, while it is pending. */
   #reading: Promise<unknown> | undefined;
   readonly #removeAbortListener: () => void;
 
@@ -50,7 +52,7 @@ export class Messages implements AsyncReader<Delivery> {
     else signal?.addEventListener("abort", stop);
   }
 
-  /** Calls that overlap run in order, so that the first call gets the first message. */
+  /** Returns the next delivery. Concurrent calls are serialised, so that the first call receives the first message. */
   next(): Promise<IteratorResult<Delivery, undefined>> {
     const read = (): Promise<IteratorResult<Delivery, undefined>> => this.#read();
     const reading = (this.#reading === undefined ? read() : settlementOf(this.#reading).then(read)).finally(() => {

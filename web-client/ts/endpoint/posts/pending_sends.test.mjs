@@ -8,7 +8,10 @@ import { untilQuiet } from "./settled.ts";
 
 const create = () => new PendingSends({}, { canSignOut: false });
 
-/** A send whose `state` is `waiting`, `storing`, `stored` or an error's code. The test settles its `store`. */
+/**
+ * Starts a fake send, whose `state` is `waiting`, `storing`, `stored` or an error code. The test finishes the storing
+ * step by settling `store`.
+ */
 function begin(pending, to, signal) {
   const send = { state: "waiting", store: Promise.withResolvers() };
   const work = async (waitForTurn) => {

@@ -1,7 +1,8 @@
 /**
- * Until a post is stored, it exists only in its tab's memory: it may wait for an upload, a lookup or the connection. Leaving would lose
- * it. So every send is in this list from its first line, and `settled`, `close`, a sign-out and the browser's question before leaving
- * the page all ask here. Start at `prepare`.
+ * Tracks the sends whose posts are not stored yet. Such a post exists only in its tab's memory, possibly waiting for an
+ * upload, a lookup or the connection, and would be lost if the page closed. Every send is therefore registered here
+ * from the moment it starts, and `settled`, `close`, sign-out and the browser's `beforeunload` prompt all consult this
+ * list. Start at `prepare`.
  */
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
@@ -13,15 +14,18 @@ import { IN_FLIGHT_MAX } from "../../tabs/protocol.js";
 import { page } from "./unload_prompt.js";
 
 interface PendingSend {
-  /** Resolves when the send leaves the list; with its error, if it has failed. */
+  /** Resolves when the send is removed from the pending list. If the send failed, resolves with its error. */
   readonly ended: Deferred<unknown>;
-  /** Set if the engine has been called. */
+  /** The post's id. Set only on an entry that tracks a call to the engine. */
   readonly postId?: string;
-  /** Set once the send has taken its place in this conversation's order. */
+  /** The conversation in whose queue the send has taken its place. Set once the send has called `waitForTurn`. */
   orderedIn?: Address;
 }
 
-/** Resolves when the sends that have called this earlier for the conversation are stored, or have failed. */
+/**
+ * Queues a send for the conversation `to`, and resolves when all sends queued there before it have been stored or have
+ * failed.
+ */
 export type WaitForTurn = (to: Address, signal: AbortSignal | undefined) => Promise<void>;
 
 /** @internal */
@@ -29,7 +33,7 @@ export class PendingSends {
   readonly #client: Pick<EndpointClient, "call">;
   readonly #canSignOut: boolean;
   readonly #sends = new Set<PendingSend>();
-  /** Ends the call `announceSends`, while there is one. */
+  /** Cancels the open `announceSends` call, if any, which tells the owning tab that this tab has pending sends. */
   #announcement: AbortController | undefined;
   #lastFailure: ConclaveError | undefined;
   readonly #askBeforeLeaving = (event: Event): void => event.preventDefault();
@@ -43,12 +47,18 @@ export class PendingSends {
     return this.#sends.size === 0;
   }
 
-  /** The error of the last send that failed before it was stored. A refusal, as by a sign-out or an ended conversation, does not count. */
+  /**
+   * The error of the most recent send that failed before its post was stored. Sends that were refused, for example
+   * because of a sign-out or because the conversation has ended, do not count.
+   */
   get lastFailure(): ConclaveError | undefined {
     return this.#lastFailure;
   }
 
-  /** Runs a send that has something to await before it calls the engine. `work` must end when its post is stored. */
+  /**
+   * Runs and tracks a send that must await something, such as an upload, before calling the engine. `work` must settle
+   * as soon as its post is stored.
+   */
   prepare<T>(work: (waitForTurn: WaitForTurn) => Promise<T>): Promise<T> {
     if (this.#sends.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCalls("send"));
     if (this.#canSignOut) this.#announce();
@@ -57,29 +67,36 @@ export class PendingSends {
   }
 
   /**
-   * Runs a call to the engine, and lists it until it ends or `onStored` gets its post's id. A prepared send ends with such a call, and has
-   * two entries meanwhile. That changes no wait, and lets it use the public `Endpoint.send`.
+   * Runs a call to the engine, and tracks it until it settles or `onStored` is called with `postId`. A send started
+   * with `prepare` finishes with such a call, and has two entries in the meantime. The duplicate does not affect any
+   * waiting, and lets that send use the public `Endpoint.send`.
    */
   track<T>(postId: string, call: () => Promise<T>): Promise<T> {
     return this.#run({ ended: new Deferred(), postId }, call);
   }
 
-  /** The engine has reported this post. Its call may go on waiting for the other members. */
+  /**
+   * Stops tracking a post that the engine has reported as stored. Its `send` call may still be waiting for the other
+   * members.
+   */
   onStored(postId: string): void {
     for (const send of this.#sends) if (send.postId === postId) this.#remove(send);
   }
 
-  /** Resolves when every send is stored or has failed, also those that begin meanwhile. Rejects only with the signal's reason. */
+  /**
+   * Resolves when every send has been stored or has failed, including those that start in the meantime. Rejects only
+   * with the signal's reason.
+   */
   async untilEmpty(signal: AbortSignal | undefined): Promise<void> {
     for (const { ended } of this.#sends) await abortable(ended.promise, signal);
   }
 
   /**
-   * For a sign-out: resolves when the sends of all tabs are stored, and the engine has published all that it can. Later sends are refused
-   * until `hold` aborts.
+   * Prepares for a sign-out. Resolves when the sends of all tabs are stored and the engine has published everything
+   * that it can. New sends are rejected until `hold` aborts.
    */
   async stopInAllTabs(hold: AbortSignal, signal: AbortSignal): Promise<void> {
-    // Expected: the reason of `hold`, or the end of the endpoint, which the next call reports too.
+    // Expected: the abort reason of `hold`, or the endpoint's shutdown, which the next call also reports.
     this.#client.call("holdSends", [], hold).catch(() => undefined);
     await this.#client.call("drain", [false], signal);
   }
@@ -103,17 +120,21 @@ export class PendingSends {
     this.#sends.delete(send);
     send.ended.resolve(undefined);
     if (!this.isEmpty) return;
-    // Firefox keeps no page with this listener in its back/forward cache.
+    // Firefox excludes a page with this listener from its back/forward cache.
     page()?.removeEventListener("beforeunload", this.#askBeforeLeaving);
     this.#announcement?.abort();
     this.#announcement = undefined;
   }
 
-  /** A sign-out in another tab cannot see this list. So the tab that runs the engine has an open call until the list is empty. */
+  /**
+   * Tells the owning tab that this tab has pending sends, by keeping a call open until the list is empty. A sign-out in
+   * another tab cannot see this list, and waits for that call instead.
+   */
   #announce(): void {
     if (this.#announcement !== undefined) return;
     const announcement = (this.#announcement = new AbortController());
-    // Expected: that signal's reason, or a failure of the endpoint, which the send gets too. The next send tries again.
+    // Expected: the abort reason of `announcement`, or an endpoint failure, which the send also receives. The next send
+    // retries.
     this.#client.call("announceSends", [], announcement.signal).catch(() => {
       if (this.#announcement === announcement) this.#announcement = undefined;
     });
@@ -122,11 +143,12 @@ export class PendingSends {
   async #waitForTurn(send: PendingSend, to: Address, signal: AbortSignal | undefined): Promise<void> {
     const ahead = [...this.#sends].filter(({ orderedIn }) => orderedIn === to);
     send.orderedIn = to;
-    // The newest first: when it has ended, the others usually have too.
+    // Wait for the newest send first, because by the time it has finished, the others usually have too.
     for (const earlier of ahead.reverse()) {
       if (!this.#sends.has(earlier)) continue;
       const error = await abortable(earlier.ended.promise, signal);
-      // This send has waited for the same network. Otherwise each would wait as long again.
+      // This send has been waiting for the same network, so fail it too. Otherwise each queued send would wait out its
+      // own timeout in turn.
       if (hasCode(error, "network-unavailable")) throw error;
     }
   }

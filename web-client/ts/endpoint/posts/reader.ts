@@ -1,19 +1,25 @@
 /**
- * An agent has one inbox, and several consumers need it: `serve`, the unread counts and the notifications.
- * This class is the only code that reads or acknowledges it.
+ * Shares an agent's single inbox among its consumers: `serve`, the unread counts and the notifications. They read and
+ * acknowledge deliveries only through `PostReader`.
  *
- * Each consumer has a cursor of its own, so a slow one delays no other.
+ * Each consumer has its own cursor, so a slow consumer does not delay the others.
  */
 import type { Endpoint } from "../endpoint.js";
 import type { Delivery } from "../../rules/types.js";
 
 /** One consumer's position in the inbox. */
 export interface InboxCursor {
-  /** The `sequence` after that of the last delivery that the consumer has finished with. */
+  /** The `sequence` to read next: one past that of the last delivery that the consumer has finished with. */
   readonly position: number;
-  /** Yields the unacknowledged deliveries from `position` on. The cursor passes a delivery when the next one is asked for. */
+  /**
+   * Yields the unacknowledged deliveries, starting at `position`. The cursor advances past a delivery only when the
+   * next one is requested.
+   */
   read(options?: { readonly inPages: boolean }): AsyncIterable<Delivery>;
-  /** Passes the delivery at `position`, which the consumer has got in another way. Do not call it during a read. */
+  /**
+   * Advances past the delivery at `position`, which the consumer has received by other means. Must not be called during
+   * a read.
+   */
   skip(): void;
 }
 
@@ -25,7 +31,7 @@ export class PostReader {
     this.#endpoint = endpoint;
   }
 
-  /** Returns a new cursor. A consumer that has stored its position passes that. */
+  /** Returns a new cursor. Pass `position` to resume from a position that the consumer has persisted. */
   cursor(position = 0): InboxCursor {
     const endpoint = this.#endpoint;
     return {
@@ -44,18 +50,24 @@ export class PostReader {
     };
   }
 
-  /** The cursor of `serve`. The one tab that runs the endpoint keeps it, so that one loop in all tabs gets the messages. */
+  /**
+   * Returns the cursor that `serve` uses. It is kept by the owning tab, so only one loop across all tabs receives the
+   * messages.
+   */
   exclusiveCursor(options: { takeOver: boolean; signal: AbortSignal }): AsyncIterable<Delivery> {
     return this.#endpoint.messages(options);
   }
 
-  /** Reads a delivery again, with its sender's present standing. Returns `undefined` if it has been acknowledged. */
+  /**
+   * Reads a delivery again, with its sender's current `standing` (known, stranger or blocked). Returns `undefined` if
+   * the delivery has been acknowledged.
+   */
   async reread({ id, sequence }: Pick<Delivery, "id" | "sequence">): Promise<Delivery | undefined> {
     const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();
     return done || value.id !== id ? undefined : value;
   }
 
-  /** Removes deliveries from the inbox, by their ids. One that is gone already is no failure. */
+  /** Removes the deliveries with the given ids from the inbox. Deliveries that are already gone are ignored. */
   acknowledge(ids: string[]): Promise<void> {
     return this.#endpoint.acknowledge(ids);
   }

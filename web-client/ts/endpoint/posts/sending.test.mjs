@@ -6,7 +6,10 @@ import { Ended, tooManyCalls } from "../../tabs/call_errors.ts";
 import { PendingSends } from "./pending_sends.ts";
 import { sendOnce } from "./sending.ts";
 
-/** `sendOnce` makes one call that stores the post, and a second that waits for its certification. The chosen one fails. */
+/**
+ * Runs `sendOnce` against a fake client that throws `error` at `step`: either `"store"`, the call that stores the post,
+ * or `"wait"`, the call that waits for its certification.
+ */
 function sendFailingAt(step, error) {
   const call = async (_operation, [, , postId, untilStored]) => {
     if (step === (untilStored ? "store" : "wait")) throw error;

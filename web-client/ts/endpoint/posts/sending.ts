@@ -1,6 +1,7 @@
 /**
- * Posts must keep the order of the app's calls, and a call that is repeated after a tab has crashed must not make a second post. So this
- * checks a post, gives it its id, and passes it to the tab that runs the engine, all without awaiting anything.
+ * Validates a post, assigns its id and passes it to the owning tab. All of this happens synchronously, so that posts
+ * keep the order of the app's calls. Because the id is assigned here, a call that is retried after a tab crash does not
+ * create a duplicate post.
  */
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
@@ -44,20 +45,22 @@ export async function sendOnce(
     client.call("sendOnce", [address, contentJson, postId, untilStored, keyOf(key)], options.signal);
   const store = async (contentJson: string) => ({ contentJson, sent: await call(contentJson, true) });
 
-  // The engine compares whole contents, but each attempt has a new context. So offer it this content with the first post's context.
-  // A key's post never changes, so no other call can come in between.
+  // The engine compares the whole content with that of the key's original post, but each attempt has a new context. On
+  // a conflict, therefore, retry with this content and the original post's context. The post stored under a key never
+  // changes, so there is no race with other calls.
   const storeAsRepeat = async (refusal: unknown) => {
     if (!hasCode(refusal, "idempotency-conflict")) throw refusal;
     const first = await client.call("findSent", [address, keyOf(key)], options.signal);
     if (first === undefined) throw refusal;
     const repeat = withContextOf(JSON.parse(json) as Content, first.content);
     return store(JSON.stringify(repeat)).catch((thrown: unknown) => {
-      // The first post is valid, so an invalid content is another one.
+      // The original post is valid, so invalid content must differ from it, and the conflict is real.
       throw hasCode(thrown, "content-invalid") ? refusal : thrown;
     });
   };
 
-  // The key may have a post with another id, and then no event says that this send is stored. So waiting takes a second call.
+  // The key may already have a post with a different id, in which case no event would report this send as stored. So
+  // one call stores the post, and a second waits for its certification.
   const sending = pending
     .track(postId, () => store(json).catch(storeAsRepeat))
     .then(({ contentJson, sent }) => (endsWhenStored ? sent : call(contentJson, false).catch(asPending)));
@@ -70,7 +73,10 @@ function withContextOf(content: Content, other: Content): Content {
   return readContext(other) === undefined ? body : [...body, ...other.slice(-1)];
 }
 
-/** A `close` or a sign-out can come between the two calls of `sendOnce`. Their errors would say that nothing was stored. */
+/**
+ * Rethrows an error from the second call of `sendOnce`, converting it to `delivery-pending` if a `close` or a sign-out
+ * happened between the two calls. The original error would wrongly imply that the post was not stored.
+ */
 function asPending(cause: unknown): never {
   const isTurnedAway = hasCode(cause, "certification-unavailable") && cause.retryable;
   if (!isTurnedAway && !hasCode(cause, "closed")) throw cause;
@@ -86,7 +92,8 @@ type PostArguments = [to: string, json: string, postId: string, untilStored: boo
 
 /** Logs the start and the end of a send. `rules/log/events.ts` logs the stages between them. */
 function logged(log: Log, [to, , post]: PostArguments, sending: Promise<SentPost>): Promise<SentPost> {
-  // The module checks the address later. A caller who has swapped the arguments must not get content into the log.
+  // The wasm module validates the address only later. Log it only if it looks like one, so that swapped arguments
+  // cannot leak content into the log.
   const fields = { conversation: /^(agent|group):[\w,-]+$/.test(to) ? to : undefined, post };
   log.debug("send called", fields);
   sending.then(
@@ -100,7 +107,7 @@ function postOf(to: unknown, content: unknown, { until = "certified", signal }: 
   if (until !== "stored" && until !== "certified") throw invalidOptions('`until` is "stored" or "certified"');
   signal?.throwIfAborted();
   const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
-  // Generate the id here, so that a call repeated to a new owner tab is still the same post.
+  // Generate the id here, so that a call that is retried on a new owning tab still refers to the same post.
   const postId = `pst_${toBase64url(crypto.getRandomValues(new Uint8Array(32)))}`;
   return [addressOf(to), encodeContent(parts), postId, until === "stored"];
 }
@@ -110,7 +117,7 @@ function addressOf(to: unknown): string {
   return to;
 }
 
-/** The wasm module checks the length. */
+/** Validates the idempotency key of `sendOnce`, except for its length, which the wasm module checks. */
 function keyOf(key: unknown): string {
   if (typeof key !== "string") throw invalidOptions("a post's key is a string");
   checkWellFormed(key, "a post's key");

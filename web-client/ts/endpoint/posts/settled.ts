@@ -1,6 +1,6 @@
 /**
- * A short-lived program must know when it can stop without leaving work undone: `Endpoint.settled`. This waits for this tab's sends.
- * The tab or process that runs the engine waits for the rest, in `owner/settled.ts`.
+ * Implements `Endpoint.settled`, which tells a short-lived program when it can exit without leaving work undone. This
+ * file waits for this tab's sends. The owning tab or process waits for everything else, in `owner/settled.ts`.
  */
 import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointState } from "../../rules/events.js";
@@ -14,7 +14,9 @@ const QUIET_MS_DEFAULT = 1_000;
 
 /** The options of `Endpoint.settled`. */
 export interface SettledOptions {
-  /** How many milliseconds must pass without an envelope. The default of 1,000 lets a member that is online answer. */
+  /**
+   * How many milliseconds must pass without an envelope. The default of 1,000 gives an online member time to respond.
+   */
   readonly quietMs?: number;
   /** Stops the wait. */
   readonly signal?: AbortSignal;
@@ -27,7 +29,7 @@ export async function untilQuiet(
   { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
 ): Promise<void> {
   if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptions("`quietMs` is not a number of milliseconds");
-  // A send may begin during the quiet time.
+  // Loop, because a new send may start during the quiet period.
   do {
     await pending.untilEmpty(signal);
     await client.call("settled", [quietMs], signal);
@@ -35,7 +37,7 @@ export async function untilQuiet(
 }
 
 /**
- * Throws `delivery-pending` if a quiet endpoint has an unsent post that no earlier call has reported.
+ * Throws `delivery-pending` if the endpoint, although idle, still has an unsent post that no earlier call has reported.
  *
  * @internal
  */

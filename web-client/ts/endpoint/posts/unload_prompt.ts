@@ -1,21 +1,23 @@
 /**
- * Makes the browser ask before it leaves a page whose agent has proposed a post but not yet published its signature, because the
- * conversation would stop until the agent returns. `pending_sends.ts` covers the time before the post is stored.
+ * Makes the browser ask for confirmation before leaving a page whose agent has proposed a post but not yet published
+ * its signature, because the conversation would stall until the agent returns. `pending_sends.ts` covers the time
+ * before the post is stored.
  */
 import type { EndpointEvent, EndpointState } from "../../rules/events.js";
 import { isAboutToSign } from "../../rules/unsent.js";
 
-/** Returns the page's window. Deno has the event `beforeunload` too, but no user to ask. */
+/** Returns the page's window, if there is a page. Deno also fires `beforeunload`, but has no user to prompt. */
 export const page = (): Window | null | undefined => globalThis.document?.defaultView;
 
 /**
- * Decides from the tab's own copy of the state, because `beforeunload` cannot wait for the store's owner. Every tab of the agent asks,
- * because any of them may be the last one that keeps a shared worker alive.
+ * Prompts the user before the page unloads while one of the agent's posts is being signed. It uses the tab's own copy
+ * of the state, because `beforeunload` cannot wait for the store owner. All of the agent's tabs prompt, because any of
+ * them may be the last one keeping a shared worker alive.
  *
  * @internal
  */
 export class UnloadPrompt {
-  /** The ids of the posts whose latest event has `isSigning`. */
+  /** The ids of the posts whose latest event has `isSigning` set. */
   readonly #signing = new Set<string>();
   readonly #onBeforeUnload: (event: Event) => void;
 
@@ -25,7 +27,10 @@ export class UnloadPrompt {
     };
   }
 
-  /** Listens only while a post is being signed, because Firefox excludes a page with this listener from its back/forward cache. */
+  /**
+   * Updates the set of posts being signed. The `beforeunload` listener is registered only while the set is non-empty,
+   * because Firefox excludes a page with that listener from its back/forward cache.
+   */
   onEvent(event: EndpointEvent): void {
     if (event.kind === "missed") this.reset();
     if (event.kind !== "post") return;
@@ -35,7 +40,7 @@ export class UnloadPrompt {
     } else if (this.#signing.delete(event.postId) && this.#signing.size === 0) this.reset();
   }
 
-  /** Forgets all posts. Call this when the endpoint has closed. */
+  /** Clears the tracked posts and removes the `beforeunload` listener. Call this when the endpoint has closed. */
   reset(): void {
     this.#signing.clear();
     page()?.removeEventListener("beforeunload", this.#onBeforeUnload);

@@ -1,6 +1,7 @@
 /**
- * A browser has one push subscription for a service worker, and it can stop matching the one in the agent's store. Pushes then no longer
- * reach the agent. This is the only code that makes the subscription, or compares the two. `rules/push.ts` has the rule.
+ * Keeps the browser's push subscription in sync with the agent's store. A browser has one subscription per service
+ * worker, and if it stops matching the stored one, pushes no longer reach the agent. This is the only code that creates
+ * the subscription or compares the two. The decision logic is in `rules/push.ts`.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { type SubscriptionFacts, subscriptionStep } from "../../rules/push.js";
@@ -12,7 +13,10 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 type BrowserTarget = Extract<Target, { kind: "browser" }>;
 type PushSettings = Pick<BrowserTarget, "title" | "navigate" | "requests">;
-/** `isRetired`: the agent is a device that its user has removed. `isServed`: this registration's service worker opens the agent. */
+/**
+ * The facts about an agent that determine what happens to its push subscription. `isRetired` means that the agent is a
+ * device that its user has removed. `isServed` means that this registration's service worker opens this agent.
+ */
 type AgentFacts = Pick<SubscriptionFacts, "isRetired" | "isServed">;
 
 export class BrowserSubscription {
@@ -24,7 +28,7 @@ export class BrowserSubscription {
     this.#registration = registration;
   }
 
-  /** Makes this agent the one that gets the registration's pushes. */
+  /** Subscribes to push, making this agent the recipient of the registration's pushes. */
   enable(settings: PushSettings): Promise<void> {
     return withPushLock(async () => {
       const { step } = await this.#compare({ isRetired: false, isServed: true });
@@ -36,9 +40,12 @@ export class BrowserSubscription {
     });
   }
 
-  /** Replaces or ends the subscription if it no longer matches the store. It never asks the person for a permission. */
+  /**
+   * Replaces or cancels the browser's subscription if it no longer matches the store. Never prompts the user for
+   * permission.
+   */
   async follow(facts: AgentFacts): Promise<void> {
-    // A tab of Safari on iOS has service workers, but no push.
+    // In Safari on iOS, an ordinary tab supports service workers but not push.
     if (this.#registration.pushManager === undefined) return;
     return withPushLock(async () => {
       const { step, target, current } = await this.#compare(facts);
@@ -46,7 +53,8 @@ export class BrowserSubscription {
         const permission = await this.#registration.pushManager.permissionState({ userVisibleOnly: true });
         if (permission === "granted") await this.#subscribe(target, true);
       } else if (step === "end" && current !== null) {
-        // One for another key is the app's own, or another deployment's.
+        // Leave a subscription for a different server key alone, because it belongs to the app itself or to another
+        // deployment.
         if (current.endpoint === target?.url || isFor(current, await this.#client.call("pushServerKey", [])))
           await current.unsubscribe();
       }
@@ -61,7 +69,10 @@ export class BrowserSubscription {
     return { step, target, current };
   }
 
-  /** Subscribes, and stores the address. It also replaces a subscription that is bound to another key than the deployment's. */
+  /**
+   * Subscribes to push and stores the subscription's address. An existing subscription is cancelled first if `replaces`
+   * is set, or if it is bound to a key other than the deployment's.
+   */
   async #subscribe({ title, navigate, requests }: PushSettings, replaces: boolean): Promise<void> {
     const { pushManager, scope } = this.#registration;
     const key = await this.#client.call("pushServerKey", []);
@@ -79,8 +90,8 @@ export class BrowserSubscription {
 }
 
 /**
- * Tabs and the service worker change push under one lock. Otherwise one could end a subscription that another is about to store, or
- * store one after the app has disabled push.
+ * Runs `action` under the lock that serialises push changes across tabs and the service worker. Without it, one context
+ * could cancel a subscription that another is about to store, or store one after the app has disabled push.
  */
 export async function withPushLock(action: () => Promise<void>): Promise<void> {
   await (globalThis.navigator?.locks?.request("conclave-push", action) ?? action());

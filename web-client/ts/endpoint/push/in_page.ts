@@ -1,6 +1,6 @@
 /**
- * A service worker must know whether the app is open, and a browser can drop a push subscription. Every endpoint in a page sees to
- * both here, without a call from the app.
+ * The page's side of push. It tells the service worker whether the app is open, and renews a push subscription that the
+ * browser has dropped. Every endpoint in a page does this automatically.
  */
 import type { EndpointEvent, EndpointState } from "../../rules/events.js";
 import type { Log } from "../../rules/log/log.js";
@@ -15,18 +15,23 @@ interface InPage {
   followSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void>;
 }
 
-/** Answers the service worker, and keeps the subscription with its agent. Settles when the endpoint ends. */
+/**
+ * Responds to the service worker's messages, and keeps the browser's push subscription in sync with the agent. Settles
+ * when the endpoint closes.
+ */
 export async function servePushInPage(endpoint: InPage): Promise<void> {
   const workers = "document" in globalThis ? navigator.serviceWorker : undefined;
   if (workers === undefined) return;
   const answer = ({ data, ports }: MessageEvent): void => {
     if (data === IS_APP_OPEN && endpoint.state.push !== undefined) ports[0]?.postMessage(true);
-    // The service worker itself can navigate only a page that was loaded after its installation.
+    // Navigate on the service worker's behalf, because it can only navigate pages that were loaded after it was
+    // installed.
     if (typeof data === "string" && data.startsWith(GO_TO)) location.assign(data.slice(GO_TO.length));
   };
   const follow = async (): Promise<void> => {
     for (const registration of await workers.getRegistrations()) {
-      // A service worker opens the device of whoever is logged in. After a failure, the next push or opening tries again.
+      // A service worker opens the device of whichever user is logged in. After a failure, the next push or the next
+      // opening retries.
       await endpoint
         .followSubscription(registration, endpoint.user !== undefined)
         .catch(endpoint.log.onFailure("renewing the push subscription"));

@@ -1,6 +1,6 @@
 /**
- * Push wakes an agent that is not running, through a browser or a webhook. This has the types of those targets, and checks one in the
- * caller's context. `owner/push/` does the rest.
+ * Defines the push targets (a browser or a webhook) through which an agent that is not running can be woken, and
+ * validates a target in the caller's context. The rest is in `owner/push/`.
  */
 import { optionCheck } from "../../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
@@ -10,29 +10,45 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { isBytes, isUrl } from "../../rules/util/kinds.js";
 
-/** A person's browser. Its service worker must call `handlePush` from `@conclave/client/service-worker`. */
+/**
+ * A push target that notifies a user in their browser. The service worker must call `handlePush` from
+ * `@conclave/client/service-worker`.
+ */
 export interface BrowserTarget {
-  /** The registration of that service worker. It serves one agent. */
+  /** The registration of the service worker that handles the pushes. A registration can serve only one agent. */
   readonly registration: ServiceWorkerRegistration;
-  /** The title of the notification that shows until the post is read, such as "New message". 1 to 256 bytes. */
+  /**
+   * The title of the notification that is shown until the post is read, such as "New message". Must be 1 to 256 bytes
+   * long.
+   */
   readonly title: string;
-  /** The page that a click opens, in the registration's origin. It may be relative to its scope. A post adds `#conversation=ADDRESS`. */
+  /**
+   * The URL that opens when the notification is clicked. It must be in the registration's origin, and may be relative
+   * to the registration's scope. For a post's notification, `#conversation=ADDRESS` is appended.
+   */
   readonly navigate: string | URL;
 }
 
-/** A program's webhook. It gets a POST without content for each envelope that needs the program. */
+/**
+ * A push target that wakes a program through a webhook. The webhook receives a POST request, without any message
+ * content, for each envelope that needs the program's attention.
+ */
 export interface WebhookTarget {
-  /** An `https` address in a domain that the deployment's operator allows. */
+  /** The webhook's `https` URL, which must be in a domain that the deployment's operator allows. */
   readonly url: string | URL;
-  /** 16 to 64 random bytes that sign each request as in Standard Webhooks. Without them you cannot check a request. */
+  /**
+   * A secret of 16 to 64 random bytes with which each request is signed, as specified by Standard Webhooks. Without it,
+   * you cannot authenticate the requests.
+   */
   readonly signingKey?: Uint8Array;
 }
 
-/** How to enable push. */
+/** Options for `Endpoint.enablePush`. */
 export interface PushOptions {
   /**
-   * Also notifies a person of a stranger's invitation, at most once in 10 minutes. **Anybody can then wake that person.** The default
-   * is `false`. A known user's new device always notifies, and a webhook always gets invitations.
+   * Whether to also notify the user of invitations from strangers, at most once every 10 minutes. **Anyone can then
+   * send that user a notification.** The default is `false`. A known user's new device always triggers a notification,
+   * and a webhook always receives invitations.
    */
   readonly invitations?: boolean;
 }
@@ -41,7 +57,7 @@ const checkBrowserTarget = optionCheck<BrowserTarget>({ registration: true, titl
 const checkWebhookTarget = optionCheck<WebhookTarget>({ url: true, signingKey: true });
 
 /**
- * See `Endpoint.enablePush`.
+ * Implements `Endpoint.enablePush`.
  *
  * @internal
  */
@@ -81,7 +97,8 @@ function addressOf(option: string, address: unknown, base?: string): string {
   try {
     if (typeof address === "string" || isUrl(address)) return new URL(String(address), base).href;
   } catch {
-    // Expected: the TypeError of `URL`. It would show the address, which may contain a secret.
+    // Expected: a TypeError from `URL`. It is not rethrown, because it includes the address, which may contain a
+    // secret.
   }
   throw invalidOptions(`\`${option}\` is not an address`);
 }

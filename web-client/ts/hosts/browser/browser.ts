@@ -1,6 +1,6 @@
 /**
- * Each platform stores data and takes locks in its own way, and a `Host` hides that. This is the one for a page or a worker: IndexedDB,
- * Web Locks and broadcast channels.
+ * The `Host` for a page or a worker, built on IndexedDB, Web Locks and broadcast channels. A `Host` abstracts how a
+ * platform stores data and takes locks.
  */
 import { acquireLock, onReleased, storeLockName, withStoreLock } from "./web_locks.js";
 import { onSuspend } from "./page_lifecycle.js";
@@ -11,17 +11,27 @@ import { seedVault } from "./seed_vault.js";
 import { singleRow, withDatabase } from "../rows.js";
 
 /**
- * The row that remembers which deployment an address, or a store, belongs to. It is in IndexedDB, because workers have no `localStorage`.
+ * Returns the row that records the identifier of the deployment that an address or a store belongs to. It is kept in
+ * IndexedDB, because workers have no `localStorage`.
  */
 const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
 
-/** Throws if it cannot tell. A failure must not pass for "absent": the agent would get a second store. */
+/**
+ * Returns whether a database exists, and throws if that cannot be determined. Treating a failure as "absent" would give
+ * the agent a second store.
+ */
 const exists = (name: string) => withRetries(() => withDatabase(open(name), async () => true));
 
-/** `deployment` is an identifier or an address. Neither has a space. */
+/**
+ * Returns the name of an agent's default store. `deployment` is the deployment's identifier or address, neither of
+ * which can contain a space.
+ */
 const storeName = (deployment: string, agent: string) => `conclave ${deployment} ${agent}`;
 
-/** The default stores of an agent name, with their keys and backups. `undefined` if the browser does not list databases. */
+/**
+ * Returns the names of the databases of all default stores for an agent name, including those for keys and backups.
+ * Returns `undefined` if the browser cannot list databases.
+ */
 async function databasesOf(agent: string): Promise<string[] | undefined> {
   const names = await withRetries(list);
   return names?.filter((name) => name.startsWith("conclave ") && name.split(" ")[2] === agent);
@@ -42,7 +52,8 @@ export const browser: PlatformHost = {
     for (const store of (await databasesOf(name)) ?? [byAddress]) {
       if (store.endsWith(` ${name}`) && (await browser.recallIdentifier(store)) === identifier) return store;
     }
-    // `firstStore` may have named a store by the address, and its identifier was never remembered. Ignoring it would create a second agent.
+    // `firstStore` may have named a store after the address, without the deployment's identifier ever being recorded
+    // for it. Ignoring that store would create a second agent.
     const isUnclaimed =
       !(await exists(current)) &&
       (await exists(byAddress)) &&
@@ -53,7 +64,7 @@ export const browser: PlatformHost = {
   async firstStore(url, name) {
     if ((await databasesOf(name))?.length !== 0) return undefined;
     const store = storeName(url, name);
-    // A deleted store of this name may have belonged to another deployment.
+    // Clear any stale identifier, because a deleted store with this name may have belonged to another deployment.
     if ((await browser.recallIdentifier(store)) !== undefined)
       await withRetries(() => identifierAt(store).write(undefined));
     return store;
@@ -69,7 +80,7 @@ export const browser: PlatformHost = {
   },
 
   peers(store) {
-    // The store and each tab have a lock and a channel of the same name.
+    // The store and each tab have their own lock and broadcast channel, which share a name.
     const nameOf = (tab?: string): string =>
       tab === undefined ? storeLockName(store) : `conclave-tab/${store}/${tab}`;
     return {
@@ -89,7 +100,7 @@ export const browser: PlatformHost = {
       onFault: (signal, callback) => onFault(store, signal, callback),
       enter: (tab, signal) => acquireLock(nameOf(tab), signal),
       onLeft: (tab, signal, callback) => onReleased(nameOf(tab), signal, callback),
-      // A query is answered after all earlier releases have taken effect.
+      // A lock query resolves only after all earlier releases have taken effect.
       flush: () => navigator.locks.query(),
     };
   },

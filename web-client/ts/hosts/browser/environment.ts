@@ -1,11 +1,18 @@
-/** A browser may lack or forbid IndexedDB or Web Locks. This checks for both first, so that the app gets advice and not a `TypeError`. */
+/**
+ * Checks up front that IndexedDB and Web Locks are available. A browser may not support or allow them, and the app
+ * should then receive a helpful error rather than a `TypeError`.
+ */
 import { ConclaveError } from "../../rules/errors.js";
 
-/** Creates the error for a page that may not store. */
+/** Creates the error for a page that is not allowed to use IndexedDB. */
 export const denied = (cause: unknown): ConclaveError =>
   new ConclaveError("store-unavailable", "the browser does not let this page use IndexedDB", { cause });
 
-/** @throws {@link ConclaveError} `store-unavailable`, which is final. */
+/**
+ * Checks that IndexedDB and Web Locks are available.
+ *
+ * @throws {@link ConclaveError} `store-unavailable`, which is not retryable.
+ */
 export function requireStorage(): void {
   let hasIndexedDb: boolean;
   try {

@@ -1,10 +1,11 @@
 /**
- * A browser keeps an agent's store in IndexedDB. This implements the `Database` of `host.ts` on it.
+ * Implements the `Database` interface of `host.ts` on IndexedDB, where a browser keeps an agent's store.
  *
- * No promise wrapper is used. One callback reads the results, decides and writes, so a transaction cannot end in between.
+ * No promise wrapper is used. A single callback reads the results, decides what to change and writes it, so a
+ * transaction cannot auto-commit between those steps.
  *
- * A connection runs one transaction at a time. If a worker ends with two, WebKit can keep one of them open, and every later page
- * then waits for it (https://bugs.webkit.org/show_bug.cgi?id=324094).
+ * Each connection runs one transaction at a time. If a worker terminates with two in progress, WebKit can leave one of
+ * them open, which blocks every later page (https://bugs.webkit.org/show_bug.cgi?id=324094).
  */
 import { ConclaveError, type ErrorCode, storageFull } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -15,7 +16,7 @@ import { sleep } from "../../time/timer.js";
 import { denied } from "./environment.js";
 import type { Change, Database, Decide, Key, Lookup, TableRow } from "../host.js";
 
-/** How long an upgrade waits for other pages to close the database. This package closes it immediately. */
+/** How long an upgrade waits for other pages to close the database. Pages running this package close it immediately. */
 const BLOCKED_WAIT_MS = 5_000;
 
 const CODES: Readonly<Record<string, ErrorCode>> = {
@@ -23,7 +24,7 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
   // Thrown in private windows and when storage is blocked.
   SecurityError: "store-unavailable",
   NotAllowedError: "store-unavailable",
-  // The connection was closed, or the database upgraded, between two of our steps.
+  // The connection was closed, or the database was upgraded, between two of our operations.
   InvalidStateError: "closed",
   VersionError: "closed",
 };
@@ -31,24 +32,39 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
 /** The open connections, each with a function that aborts its transaction and closes it. */
 const connections = new Map<IDBDatabase, () => void>();
 
-/** For each store whose lock this page or worker holds, what to call after a *fault*: a failure that a new connection may mend. */
+/**
+ * The fault callback of each store whose lock this page or worker holds. A *fault* is an IndexedDB failure that
+ * reconnecting may fix.
+ */
 const faultListeners = new Map<string, (reason: string) => void>();
 
-/** A store's other databases have its name, a space and a suffix, such as `key` or `files`. */
+/**
+ * Returns whether the database `name` is part of `store`. A store's auxiliary databases are named after it, followed by
+ * a space and a suffix such as `key` or `files`.
+ */
 const belongsTo = (store: string, name: string): boolean => `${name} `.startsWith(`${store} `);
 
-/** Safari fails every request in this way once it has lost its storage process, as it can during a sleep. */
+/**
+ * Returns whether `thrown` is an `UnknownError`. Safari fails every request with this error once it has lost its
+ * storage process, which can happen while the device sleeps.
+ */
 const isUnknown = (thrown: unknown): boolean => isError(thrown) && thrown.name === "UnknownError";
 
-/** Chromium also gives an `UnknownError` to a frame that may not store. Such a frame gets no locks either. */
+/**
+ * Returns whether this frame is denied access to storage. Chromium reports that only as an `UnknownError` from
+ * IndexedDB, but it also denies such a frame Web Locks, so those are probed instead.
+ */
 const isDenied = (): Promise<boolean> =>
   navigator.locks.query().then(
     () => false,
-    // Expected: a SecurityError, which is the answer.
+    // Expected: a SecurityError, which means that access is denied.
     () => true,
   );
 
-/** See `Peers.onFault`. The caller has the store's lock. */
+/**
+ * Implements `Peers.onFault`, which reports database failures that reconnecting may fix. The caller must hold the
+ * store's lock.
+ */
 export function onFault(store: string, signal: AbortSignal, callback: (reason: string) => boolean): void {
   if (signal.aborted) return;
   faultListeners.set(store, (reason) => callback(reason) && abandon(store));
@@ -59,7 +75,10 @@ function reportFault(name: string, reason: string): void {
   for (const [store, listener] of [...faultListeners]) if (belongsTo(store, name)) listener(reason);
 }
 
-/** Repeats work a few times after an `UnknownError`. It must open its own connection, and be safe to repeat. */
+/**
+ * Runs `work`, and retries it a few times if it fails with an `UnknownError`. `work` must open its own connection, and
+ * be safe to repeat.
+ */
 export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
   const limit = new RestartLimit();
   for (;;) {
@@ -76,14 +95,15 @@ export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /**
- * Ends this context's use of a store's databases before it returns. An open transaction of a suspended page would block the tab that takes
- * the store's lock next, and an open connection would let the old endpoint write again when the page resumes.
+ * Synchronously aborts this context's transactions on a store's databases, and closes its connections to them. A
+ * suspended page's open transaction would block the next tab to take the store's lock, and an open connection would let
+ * the old endpoint write again when the page resumes.
  */
 export function abandon(store: string): void {
   for (const [{ name }, interrupt] of connections) if (belongsTo(store, name)) interrupt();
 }
 
-/** Whether the browser can put `value` into IndexedDB from this context. Stores nothing. */
+/** Returns whether the browser can store `value` in IndexedDB from this context. Nothing is actually stored. */
 export function canStore(value: unknown): Promise<boolean> {
   return new Promise((resolve) => {
     const request = indexedDB.open("conclave-probe");
@@ -91,7 +111,7 @@ export function canStore(value: unknown): Promise<boolean> {
       try {
         request.result.createObjectStore("probe").put(value, 0);
       } catch {
-        // Expected: a DataCloneError, which is the answer.
+        // Expected: a DataCloneError, which means that the value cannot be stored.
         resolve(false);
       }
       abort(request.transaction as IDBTransaction);
@@ -103,7 +123,7 @@ export function canStore(value: unknown): Promise<boolean> {
   });
 }
 
-/** `Databases.upgrade`, and with only a name `Databases.existing`. */
+/** Opens an IndexedDB database. Implements `Databases.upgrade` or, if only `name` is passed, `Databases.existing`. */
 export function open(
   name: string,
   version?: number,
@@ -132,7 +152,7 @@ export function open(
     let wait: ReturnType<typeof setTimeout> | undefined;
     request.onblocked = () => {
       wait ??= setTimeout(() => {
-        // IndexedDB cannot cancel the request.
+        // An open request cannot be cancelled, so close the connection if the request succeeds later.
         request.onsuccess = () => request.result.close();
         reject(
           new ConclaveError(
@@ -147,7 +167,7 @@ export function open(
       resolve(wrap(request.result));
     };
     request.onerror = (event) => {
-      // Otherwise Firefox reports a failed opening as an uncaught error.
+      // Without this, Firefox reports a failed open request as an uncaught error.
       event.preventDefault();
       failed();
     };
@@ -157,13 +177,13 @@ export function open(
   });
 }
 
-/** The names of all databases. `undefined` if the browser does not list them. */
+/** Returns the names of all databases, or `undefined` if the browser cannot list them. */
 export async function list(): Promise<string[] | undefined> {
   const all = await indexedDB.databases?.().catch(throwTyped);
   return all?.map(({ name = "" }) => name);
 }
 
-/** See `Host.remove`. */
+/** Deletes a database, if it exists. Implements `Host.remove`. */
 export function remove(name: string): Promise<void> {
   return new Promise<void>((resolve, reject) => {
     const request = indexedDB.deleteDatabase(name);
@@ -184,7 +204,8 @@ function wrap(database: IDBDatabase): Database {
   connections.set(database, () => {
     close();
     if (running === undefined) return;
-    // Too late for a transaction that is committing. As after a crash, its writes then stay and nothing follows them.
+    // This has no effect on a transaction that is already committing. Its writes then persist but nothing acts on them,
+    // just as after a crash.
     abort(running.transaction);
     running.reject(new ConclaveError("closed", "the page was suspended"));
   });
@@ -220,12 +241,12 @@ function wrap(database: IDBDatabase): Database {
           abort(transaction);
         }
       };
-      // A transaction's requests finish in order, so all results are there after the last.
+      // A transaction's requests complete in order, so all results are available once the last one succeeds.
       const last = reads.at(-1)?.request;
       if (last === undefined) finish();
       else last.onsuccess = finish;
     }).catch((thrown: unknown) => {
-      // A browser may refuse or abort a transaction before it says that it has closed the connection.
+      // A browser may reject or abort a transaction before it reports that it has closed the connection.
       const isLost =
         isUnknown(thrown) || (isError(thrown) && ["InvalidStateError", "AbortError"].includes(thrown.name));
       if (isLost && connections.has(database)) reportFault(database.name, describeError(thrown));
@@ -274,7 +295,7 @@ function abort(transaction: IDBTransaction): void {
   try {
     transaction.abort();
   } catch {
-    // Expected: an InvalidStateError, if it has already aborted or committed.
+    // Expected: an InvalidStateError, if the transaction has already aborted or committed.
   }
 }
 

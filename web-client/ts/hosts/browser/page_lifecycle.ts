@@ -1,10 +1,11 @@
 /**
- * A suspended page that keeps a store's lock would block every other tab. So this reports when the browser suspends the page
- * (`pagehide`, `freeze`) and when it resumes it (`pageshow`, `resume`).
+ * Reports when the browser suspends the page (`pagehide`, `freeze`) and when it resumes the page (`pageshow`,
+ * `resume`), because a suspended page that kept a store's lock would block every other tab.
  *
- * A suspended page keeps its locks, workers and transactions, but runs no task: no timer, no message and no event of IndexedDB. Its
- * dedicated workers stop too. So the code that acquires such a resource must release it inside the event, without waiting for
- * anything. See `acquireLock` in `web_locks.ts`, `runInWorker` in `tabs/worker_host.ts` and `abandon` in `indexed_db.ts`.
+ * A suspended page keeps its locks, workers and transactions, but runs no tasks: no timers, messages or IndexedDB
+ * events. Its dedicated workers stop too. Code that acquires such a resource must therefore release it synchronously,
+ * inside the event handler. See `acquireLock` in `web_locks.ts`, `runInWorker` in `tabs/worker_host.ts` and `abandon`
+ * in `indexed_db.ts`.
  */
 
 const suspending = new Set<() => void>();
@@ -12,22 +13,23 @@ const resuming = new Set<() => void>();
 
 const CALLBACKS = { pagehide: suspending, freeze: suspending, pageshow: resuming, resume: resuming };
 
-/** Calls `callback` inside each event that suspends the page. Returns a function that stops this. */
+/** Calls `callback` synchronously during each event that suspends the page. Returns a function that unregisters it. */
 export const onSuspend = (callback: () => void): (() => void) => watch(suspending, callback);
 
-/** Calls `callback` when the page is shown or resumed. Returns a function that stops this. */
+/** Calls `callback` when the page is shown or resumed. Returns a function that unregisters it. */
 export const onResume = (callback: () => void): (() => void) => watch(resuming, callback);
 
 function watch(callbacks: Set<() => void>, callback: () => void): () => void {
-  // Adding the same listener again does nothing. It captures, because the document's events do not bubble.
+  // Adding the same listener again is a no-op. It listens in the capture phase, because the document's events do not
+  // bubble.
   for (const type of Object.keys(CALLBACKS)) globalThis.addEventListener?.(type, notify, true);
   callbacks.add(callback);
   return () => void callbacks.delete(callback);
 }
 
 /**
- * One listener serves all endpoints, because a lock is released only after the listener has returned. By then, no endpoint of this
- * page waits for that lock any more.
+ * Runs the callbacks registered for a lifecycle event. All endpoints share this one listener, because a lock is
+ * released only after the listener returns. By then, every endpoint in the page has stopped waiting for that lock.
  */
 function notify({ type }: Event): void {
   for (const callback of [...CALLBACKS[type as keyof typeof CALLBACKS]]) callback();

@@ -1,7 +1,7 @@
 /**
- * A dump of IndexedDB must not reveal the agent's private key. So this encrypts the key's *seed*, the secret bytes from which it is made,
- * with a WebCrypto key that cannot be exported. A script of the same origin, or somebody with the browser's profile, can still get the
- * seed; see `docs/keys.md`.
+ * Encrypts the agent's *seed* (the secret bytes from which its private key is derived) with a non-extractable WebCrypto
+ * key, so that a dump of IndexedDB does not reveal the private key. A script on the same origin, or anyone with access
+ * to the browser's profile, can still obtain the seed; see `docs/keys.md`.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
@@ -16,9 +16,10 @@ const KEY = "key";
 const newKey = () => crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
 
 /**
- * In a shared worker, WebKit refuses to store a `CryptoKey`, and reads a stored one as `null`. That must not look like a lost key.
+ * Checks that this context can store a `CryptoKey`. In a shared worker, WebKit refuses to store one and reads an
+ * existing one as `null`, which must not be mistaken for a lost key.
  *
- * @throws {@link ConclaveError} `store-unavailable` if this context cannot keep a key.
+ * @throws {@link ConclaveError} `store-unavailable` if this context cannot store a key.
  */
 export async function requireKeyStorage(): Promise<void> {
   if (await canStore(await newKey())) return;
@@ -28,7 +29,10 @@ export async function requireKeyStorage(): Promise<void> {
   );
 }
 
-/** Returns a store's vault: an AES-GCM key that scripts cannot export. It has its own database, because a store has only bytes. */
+/**
+ * Returns the vault that encrypts a store's seed with a non-extractable AES-GCM key. That key has its own database,
+ * because a store can hold only bytes.
+ */
 export function seedVault(host: Host, store: string): SeedVault {
   const name = `${store} key`;
   const row = singleRow(host, name, KEY, [KEY]);
@@ -40,7 +44,8 @@ export function seedVault(host: Host, store: string): SeedVault {
   return {
     async wrap(seed) {
       if (!(await readKey())) {
-        // If the page is suspended here, another tab may take over and make the key first.
+        // If the page is suspended here, another tab may take over and create the key first, so never overwrite an
+        // existing key.
         await row.writeFirst(await newKey()).catch(async (thrown: unknown) => {
           await requireKeyStorage();
           throw thrown;
@@ -63,7 +68,7 @@ export function seedVault(host: Host, store: string): SeedVault {
         .decrypt({ name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) }, key, bytes.slice(NONCE_BYTES))
         .then(
           (seed) => toBase64url(new Uint8Array(seed)),
-          // Expected: an OperationError, if another key has encrypted the seed.
+          // Expected: an OperationError, if the seed was encrypted with a different key.
           () => undefined,
         );
     },

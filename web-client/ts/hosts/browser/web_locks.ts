@@ -1,6 +1,6 @@
 /**
- * Several tabs can open one store, but only one may run its agent. They must agree on which, and must notice when one of them dies. Web
- * Locks do both: a lock is released however its tab ends, so waiting for one detects that the tab has gone.
+ * Uses Web Locks to decide which of the tabs sharing a store runs its agent, and to detect when a tab dies. A lock is
+ * released however its tab ends, so waiting for a tab's lock reveals when that tab has gone.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { startTimer } from "../../time/timer.js";
@@ -8,8 +8,8 @@ import { onSuspend } from "./page_lifecycle.js";
 import { locked } from "../locked.js";
 
 /**
- * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with the signal's
- * reason if it aborts first.
+ * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with
+ * the signal's reason if it aborts first.
  */
 export function acquireLock(name: string, signal: AbortSignal): Promise<() => void> {
   return new Promise((resolve, reject) => {
@@ -27,7 +27,7 @@ export function acquireLock(name: string, signal: AbortSignal): Promise<() => vo
   });
 }
 
-/** Calls `callback` when the current holder of the lock is gone, unless the signal aborts first. */
+/** Calls `callback` when the current holder releases the lock or dies, unless the signal aborts first. */
 export function onReleased(name: string, signal: AbortSignal, callback: () => void): void {
   const granted = (release: () => void): void => {
     release();
@@ -37,7 +37,10 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
   acquireLock(name, signal).then(granted, () => undefined);
 }
 
-/** See `Host.withLock`. A suspended page keeps this lock, because the action would later go on deleting or replacing the store. */
+/**
+ * Runs `action` while holding the store's lock. Implements `Host.withLock`. Unlike with `acquireLock`, a suspended page
+ * keeps the lock, because the action will continue deleting or replacing the store when the page resumes.
+ */
 export async function withStoreLock<T>(store: string, action: () => Promise<T>, waitMs = 0): Promise<T> {
   let isAnswered = false;
   const deadline = new AbortController();
@@ -54,15 +57,15 @@ export async function withStoreLock<T>(store: string, action: () => Promise<T>, 
       },
     );
   } catch (cause) {
-    // A sandboxed frame has the API, but the browser refuses every request.
+    // A sandboxed frame has the Web Locks API, but the browser rejects every request.
     throw isAnswered || cause instanceof ConclaveError ? cause : unavailable(cause);
   }
 }
 
-/** The name of a store's lock and channel. */
+/** Returns the name shared by a store's lock and its broadcast channel. */
 export const storeLockName = (store: string): string => `conclave/${store}`;
 
-/** The name of the lock that a page's worker holds while it runs. */
+/** Returns the name of the lock that a page's worker holds while it is running. */
 export const workerLockName = (page: string): string => `${page}/worker`;
 
 function unavailable(cause: unknown): ConclaveError {

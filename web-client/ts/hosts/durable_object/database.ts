@@ -1,8 +1,9 @@
 /**
- * An agent in a Durable Object has neither IndexedDB nor files, so its databases lie in the object's SQLite. Several can share one
- * object, beside the app's own tables.
+ * Implements `Database` on a Durable Object's SQLite storage, because an agent there has neither IndexedDB nor files.
+ * Several databases can share one object, alongside the app's own tables.
  *
- * A commit does not wait for the disk. The runtime holds back everything that the object sends until its earlier writes are durable.
+ * A commit does not wait for the disk, because the runtime holds back all of the object's outgoing messages until its
+ * earlier writes are durable.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Decide, Lookup, TableRow } from "../host.js";
@@ -12,10 +13,16 @@ import { tagOf } from "../../rules/util/kinds.js";
 import { readPacked, writePacked } from "./packed_table.js";
 import type { ObjectStorage } from "./storage.js";
 
-/** An object cannot set SQLite's `user_version`, so this is stored as a value. */
+/**
+ * A database's version and table names. They are kept in the object's key-value storage, because a Durable Object
+ * cannot set SQLite's `user_version`.
+ */
 type Layout = Pick<Database, "version" | "tables">;
 
-/** The table that has nearly all of a large store's bytes. To save room, several of its rows share one row of SQLite. */
+/**
+ * The table that accounts for nearly all of a large store's size. To save space, several of its rows are packed into
+ * each SQLite row.
+ */
 const PACKED_TABLE = "certified_records";
 
 const readerOf = (table: string) => (table === PACKED_TABLE ? readPacked : readTable);
@@ -26,7 +33,8 @@ const DELETED_AT_ONCE = 2_000;
 const layoutKey = (name: string): string => `conclave.database.${name}`;
 
 /**
- * Only earlier builds made tables whose names begin with `conclave_`. This one can neither read such a table, nor erase a user from it.
+ * Throws if the storage contains a table from an earlier build, recognised by the prefix `conclave_`. The current build
+ * can neither read such a table nor erase a user from it.
  *
  * @throws `pre-reset`
  */
@@ -54,13 +62,13 @@ export class ObjectDatabase implements Database {
     this.tables = tables;
   }
 
-  /** See `Databases.existing`. */
+  /** Opens a database, or returns `undefined` if it does not exist. Implements `Databases.existing`. */
   static existing(storage: ObjectStorage, name: string): ObjectDatabase | undefined {
     const layout = typed(() => storage.kv.get<Layout>(layoutKey(name)));
     return layout && new ObjectDatabase(storage, name, layout);
   }
 
-  /** See `Databases.upgrade`. */
+  /** Creates or upgrades a database and applies `changes`, in one transaction. Implements `Databases.upgrade`. */
   static upgrade(storage: ObjectStorage, name: string, wanted: Layout, changes: readonly Change[]): ObjectDatabase {
     const before = ObjectDatabase.existing(storage, name);
     if (before !== undefined && before.version >= wanted.version)
@@ -68,7 +76,7 @@ export class ObjectDatabase implements Database {
     const layout = { version: wanted.version, tables: [...new Set([...(before?.tables ?? []), ...wanted.tables])] };
     const database = new ObjectDatabase(storage, name, layout);
     database.#commit(changes, () => {
-      // Without row ids, a write changes one billed row and not two.
+      // With `WITHOUT ROWID`, a write is billed as one row instead of two.
       for (const table of wanted.tables) database.#run(`${createTable(database.#own(table))} WITHOUT ROWID`);
       storage.kv.put(layoutKey(name), layout);
     });
@@ -91,7 +99,10 @@ export class ObjectDatabase implements Database {
     return typed(() => lookups.map(([table, ...rest]) => readerOf(table)(this.#run, [this.#own(table), ...rest])));
   }
 
-  /** Returns whether rows may be left. Dropping a table reads all of it, which can take longer than an object may compute. */
+  /**
+   * Deletes a batch of rows, and returns whether any may remain. Call it until the tables are empty before dropping
+   * them, because dropping a table reads all of it, which can exceed the object's CPU time limit.
+   */
   deleteSomeRows(): boolean {
     return this.tables.some((table) => {
       const own = sqlName(this.#own(table));
@@ -121,7 +132,10 @@ export class ObjectDatabase implements Database {
     );
   }
 
-  /** The table's name in SQLite, which keeps it apart from the tables of the app and of other databases. */
+  /**
+   * Returns a table's name in SQLite, prefixed so that it cannot collide with the tables of the app or of other
+   * databases.
+   */
   #own(table: string): string {
     return `conclave/${this.#name}/${table}`;
   }

@@ -1,6 +1,6 @@
 /**
- * Each platform stores data and takes locks in its own way, and a `Host` hides that. This is the one for a Durable Object. It needs no
- * lock: the platform runs one instance of an object, and that opens one endpoint at a time.
+ * The `Host` for a Durable Object. A `Host` abstracts how a platform stores data and takes locks. This one needs no
+ * locks, because the platform runs a single instance of each object, which opens one endpoint at a time.
  */
 import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/capacity.js";
@@ -11,7 +11,10 @@ import { storeDatabases } from "../store_databases.js";
 import { ObjectDatabase } from "./database.js";
 import type { ObjectStorage } from "./storage.js";
 
-/** An app can replace an object's agent with a new one. `prefix` keeps each agent's databases apart from those of the earlier ones. */
+/**
+ * Creates the host for an agent in a Durable Object. An app can replace an object's agent with a new one, so `prefix`
+ * keeps each agent's databases separate from those of its predecessors.
+ */
 export function objectHost(storage: ObjectStorage, onError: (error: Error) => void, prefix = ""): Host {
   return {
     lazy: { onError },
@@ -20,7 +23,8 @@ export function objectHost(storage: ObjectStorage, onError: (error: Error) => vo
     fileBytesMax: OBJECT_FILE_BYTES_MAX,
     peers: () => NO_PEERS,
     withLock: (_store, action) => action(),
-    // The seed of the agent's key is not encrypted, because the key for that would have to lie beside it.
+    // The seed of the agent's key is not encrypted, because the encryption key would have to be stored right next to
+    // it.
     vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
     usage: async () => ({ persisted: true, usage: storage.sql.databaseSize, quota: QUOTA_BYTES }),
     existing: async (name) => ObjectDatabase.existing(storage, prefix + name),
@@ -33,7 +37,10 @@ export function objectHost(storage: ObjectStorage, onError: (error: Error) => vo
   };
 }
 
-/** Deletes a part of the store with this prefix, so that no call takes long. */
+/**
+ * Deletes one batch of data from the store with this prefix, so that no single call takes long. Call it repeatedly
+ * until it returns `"gone"`.
+ */
 export function shrinkStore(storage: ObjectStorage, prefix: string): "smaller" | "gone" {
   for (const name of storeDatabases(PASSED_STORE)) {
     const database = ObjectDatabase.existing(storage, prefix + name);

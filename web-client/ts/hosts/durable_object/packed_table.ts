@@ -1,20 +1,26 @@
 /**
- * Rows of a few KiB waste much of a Durable Object's storage: without row ids, SQLite gives each row of more than 1,000 bytes its own
- * overflow pages of 4 KiB, and the last one stays partly empty. So this stores several rows of a table in one row of SQLite, called a
- * *pack*. They share their pages, and a write still changes one billed row.
+ * Stores several rows of a table in one SQLite row, called a *pack*. Rows of a few KiB would otherwise waste much of a
+ * Durable Object's storage: in a `WITHOUT ROWID` table, SQLite gives each row over 1,000 bytes its own 4 KiB overflow
+ * pages, the last of which stays partly empty. Packed rows share their pages, and a write is still billed as one row.
  *
- * A pack has neighbouring rows whose keys begin with the same part. Its own key is that of the row that began it. See
- * `docs/decisions/0063-an-agent-in-an-object.md`.
+ * A pack contains adjacent rows whose keys have the same first component. Its own key is that of the row it was created
+ * with. See `docs/decisions/0063-an-agent-in-an-object.md`.
  */
 import { isBytes } from "../../rules/util/kinds.js";
 import type { Change, Key, Lookup, TableRow } from "../host.js";
 import { beyond, decodeKey, encodeKey } from "../sql_keys.js";
 import { sqlName, type RunSql, writeTable } from "../sql_tables.js";
 
-/** A pack of this size takes no further row. A larger one would waste less, but each write rewrites the whole pack. */
+/**
+ * The size at which a pack is full and no more rows are appended to it. Larger packs would waste less space, but every
+ * write rewrites the whole pack.
+ */
 const FULL_BYTES = 16 * 1024;
 
-/** Begins every pack, and names its version. Then each row follows as its key and its value, both with their length in front. */
+/**
+ * The prefix of every pack, which identifies the format's version. It is followed by each row's key and value, both
+ * length-prefixed.
+ */
 const MAGIC = new TextEncoder().encode("conclave/pack/v1");
 
 const LENGTH_BYTES = 4;
@@ -25,11 +31,11 @@ type EncodedRow = readonly [key: Uint8Array, value: Uint8Array];
 interface Pack {
   readonly key: Uint8Array;
   readonly bytes: number;
-  /** In key order, and never empty. */
+  /** The pack's rows, in key order. Never empty. */
   readonly rows: readonly EncodedRow[];
 }
 
-/** Like `readTable`, for a table of packs. */
+/** Like `readTable`, but for a table that stores several rows in each SQLite row (a pack). */
 export function readPacked(run: RunSql, [table, kind, key, limit, before]: Lookup): TableRow[] {
   const start = encodeKey(key);
   const first = findPack(run, table, key);
@@ -51,7 +57,7 @@ export function readPacked(run: RunSql, [table, kind, key, limit, before]: Looku
   return found.slice(0, limit).map(([at, value]) => [decodeKey(at), value]);
 }
 
-/** Like `writeTable`, for a table of packs. */
+/** Like `writeTable`, but for a table that stores several rows in each SQLite row (a pack). */
 export function writePacked(run: RunSql, [table, key, value]: Change): void {
   if (key === undefined) return writeTable(run, [table]);
   const at = encodeKey(key);
@@ -64,13 +70,16 @@ export function writePacked(run: RunSql, [table, key, value]: Change): void {
   writeTable(run, [table, pack ? decodeKey(pack.key) : key, rows.length > 0 ? encodePack(rows) : undefined]);
 }
 
-/** Finds the only pack that can have the row with this key. */
+/** Returns the only pack that could contain the row with this key, if there is one. */
 function findPack(run: RunSql, table: string, key: Key): Pack | undefined {
   const floor = `SELECT key, value FROM ${sqlName(table)} WHERE key >= ? AND key <= ? ORDER BY key DESC LIMIT 1`;
   return run(floor, encodeKey(key.slice(0, 1)), encodeKey(key)).map(toPack)[0];
 }
 
-/** A damaged pack counts as one row, so that the engine quarantines its conversation and still reads the others. */
+/**
+ * Decodes an SQLite row into a pack. A damaged pack is treated as a single row, so that the engine quarantines its
+ * conversation and can still read the others.
+ */
 function toPack(row: Record<string, unknown>): Pack {
   const key = row["key"] as Uint8Array;
   const value = row["value"] as Uint8Array;
@@ -106,7 +115,7 @@ function decodePack(bytes: Uint8Array): EncodedRow[] | undefined {
   return end === bytes.length ? rows : undefined;
 }
 
-/** Orders bytes as SQLite orders blobs. */
+/** Compares two byte strings in the order that SQLite uses for blobs. */
 function compare(one: Uint8Array, other: Uint8Array): number {
   const at = one.findIndex((byte, index) => byte !== other[index]);
   return at < 0 ? one.length - other.length : (one[at] ?? 0) - (other[at] ?? -1);

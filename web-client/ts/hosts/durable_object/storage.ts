@@ -1,34 +1,37 @@
 /**
- * The types of the parts of a Durable Object's storage that the package uses. They are declared here so that the package does not
- * depend on Cloudflare's types.
+ * Types for the subset of the Durable Object storage API that this package uses. They are declared here so that the
+ * package does not depend on Cloudflare's types.
  */
 export interface ObjectStorage {
   readonly kv: {
-    /** Returns `undefined` if the key has no value. */
+    /** Returns the value stored under `key`, or `undefined` if there is none. */
     get<T>(key: string): T | undefined;
-    /** Stores a copy of the value. */
+    /** Stores a copy of `value` under `key`. */
     put(key: string, value: unknown): void;
-    /** Deletes the value, if there is one. */
+    /** Deletes the value stored under `key`, if any. */
     delete(key: string): unknown;
-    /** Returns the first values whose keys begin with `prefix`, in the order of the keys. */
+    /** Returns the first `limit` entries whose keys start with `prefix`, in key order. */
     list<T>(options: { prefix: string; limit: number }): Iterable<[key: string, value: T]>;
   };
   readonly sql: {
     readonly databaseSize: number;
-    /** Runs one statement. */
+    /** Runs one SQL statement. */
     exec(
       statement: string,
       ...values: unknown[]
     ): {
-      /** Returns the rows. A blob in a row is an `ArrayBuffer`. */
+      /** Returns the result rows. Blobs are returned as `ArrayBuffer`s. */
       toArray(): Record<string, unknown>[];
     };
   };
-  /** Undoes the writes of `work` if it throws. */
+  /** Runs `work` in a transaction, and rolls back its writes if it throws. */
   transactionSync(work: () => void): void;
-  /** The alarm's time. It is `null` if there is none, and while its handler runs. */
+  /** Resolves with the time of the scheduled alarm, or with `null` if none is set or the alarm handler is running. */
   getAlarm(): Promise<number | null>;
-  /** Replaces the object's one alarm. The write commits with the other writes of its turn. */
+  /**
+   * Sets the object's only alarm, replacing any previous one. It is committed together with the other writes of the
+   * same event loop turn.
+   */
   setAlarm(atMs: number): Promise<void>;
   /** Deletes the alarm, if there is one. */
   deleteAlarm(): Promise<void>;

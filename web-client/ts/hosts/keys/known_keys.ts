@@ -1,19 +1,25 @@
 /**
- * The Registry is the server that says which key owns a name, and a dishonest one could give out a false key. So this tracks the keys that
- * each name has shown, reports a change, and computes the safety numbers that two people can compare.
+ * Tracks the keys seen for each agent name, reports key changes, and computes safety numbers that two people can
+ * compare. This guards against a dishonest Registry, which could hand out a false key for a name.
  */
 import type { KeyChangeEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 
 const DOMAIN = "conclave/v1/safety-number";
-/** The digits for each of the two agents: almost 100 bits. */
+/** The number of digits that each of the two agents contributes to a safety number: almost 100 bits. */
 const DIGITS = 30;
 
-/** Only the keys of conversation members and of stored Registry answers are added, so the store's limits also limit this table. */
+/**
+ * The keys seen so far for each agent. Keys come only from conversation members and stored Registry responses, so the
+ * store's limits also bound the size of this table.
+ */
 export class KnownKeys {
   readonly #keys = new Map<string, readonly string[]>();
 
-  /** Adds a key, as a thumbprint URI. Returns an event if the key is new and the name had another one. */
+  /**
+   * Records a key, given as a thumbprint URI. Returns a key change event if the key is new and the agent already had a
+   * different one.
+   */
   add(address: AgentAddress, key: string): KeyChangeEvent | undefined {
     const before = this.#keys.get(address) ?? [];
     if (before.includes(key)) return undefined;
@@ -23,8 +29,11 @@ export class KnownKeys {
   }
 
   /**
-   * Returns twelve groups of five digits. Each agent has its own half: with one hash over both, an attacker who chooses a false
-   * key for each end would need only a collision. A half covers all keys of its name, so a false key beside the real one shows too.
+   * Returns the safety number of two agents, as twelve groups of five digits.
+   *
+   * Each agent's half is hashed separately, because with a single hash over both, an attacker who substitutes a key at
+   * each end would only need to find a collision. Each half covers every key seen for that agent, so a false key also
+   * shows up when it appears alongside the real one.
    */
   async safetyNumber(one: string, other: string): Promise<string> {
     const halves = [one, other].sort().map(async (address) => {

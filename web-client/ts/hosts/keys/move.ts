@@ -1,9 +1,10 @@
 /**
- * An agent can move to another device, but two copies of it must never both sign. This copies a moved store into a file (`packStore`),
- * and creates a store from such a file (`unpackStore`).
+ * Moves an agent to another device: `packStore` copies its store into a file, and `unpackStore` creates a store from
+ * that file.
  *
- * The running endpoint first marks its store as moved, and a marked store never opens again. Only a marked store is packed,
- * and packing changes nothing. So a file always has the agent's last signature, and a lost file can be made again.
+ * Two copies of an agent must never both sign, so the running endpoint first marks its store as moved, after which the
+ * store never opens again. Only a marked store can be packed, and packing does not modify it. The file therefore always
+ * includes the agent's last signature, and can be recreated if it is lost.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { isArrayBuffer, isBlob } from "../../rules/util/kinds.js";
@@ -11,50 +12,61 @@ import type { Host } from "../host.js";
 import { openFile, sealFile } from "./move_file.js";
 import { createDatabase, type TableChunk, readPages, readValues } from "./tables.js";
 
-/** A thief of the file can test passphrases offline, so short ones are refused. */
+/**
+ * The minimum passphrase length. Short passphrases are rejected because anyone who steals the file can try guesses
+ * offline.
+ */
 const PASSPHRASE_LENGTH_MIN = 12;
 
-/** How long to wait for the store's lock. After a move, each tab takes the lock once and finds the mark. */
+/**
+ * How long to wait for the store's lock. After a move, each open tab briefly takes the lock in turn and discovers that
+ * the store is marked as moved.
+ */
 const LOCK_WAIT_MS = 10_000;
 
-/** The table of the store's own named values; see `src/store/mod.rs`. */
+/** The table that holds the store's own named values, its *local values*; see `src/store/mod.rs`. */
 const LOCAL = "local";
 
 /**
- * The local values that a move reads:
+ * The names of the local values that moving an agent reads:
  *
  * - `agent`: an {@link AgentRow}, as JSON;
- * - `own-card`: exists once the agent is registered;
- * - `store`: the store's id, which moves with it;
- * - `moved`: the mark, which contains the deployment's address;
- * - `arrivals`: how often the agent has *arrived*, that is, was unpacked from a file. It tells a newer file from an older one.
+ * - `own-card`: the agent card, present once the agent is registered;
+ * - `store`: the store's id, which is preserved by a move;
+ * - `moved`: the marker of a moved store, which contains the deployment's address;
+ * - `arrivals`: the number of times the agent has *arrived* (been unpacked from a file), which distinguishes a newer
+ *   file from an older one.
  */
 const LOCAL_NAMES = ["agent", "own-card", "store", "moved", "arrivals"] as const;
 type Locals = Partial<Record<(typeof LOCAL_NAMES)[number], string>>;
 
-/** `AgentRow` in `src/endpoint/identity.rs`. */
+/** An agent's stored name and key seed. Mirrors `AgentRow` in `src/endpoint/identity.rs`. */
 interface AgentRow {
   readonly agent_name: string;
   readonly seed: string;
 }
 
-/** The content of a file. */
+/** The decrypted contents of a moved agent's file. */
 export interface MovedAgent {
   readonly url: string;
-  /** With the seed unwrapped. */
+  /** The agent's name and its unwrapped (plaintext) key seed. */
   readonly agent: AgentRow;
   readonly locals: Locals;
   readonly pages: readonly TableChunk[];
 }
 
-/** @throws {@link ConclaveError} `invalid-options` */
+/**
+ * Checks that `passphrase` is a string of at least the minimum length.
+ *
+ * @throws {@link ConclaveError} `invalid-options`
+ */
 export function checkPassphrase(passphrase: string): void {
   if (typeof passphrase !== "string" || passphrase.length < PASSPHRASE_LENGTH_MIN) {
     throw invalidOptions(`the passphrase must have at least ${PASSPHRASE_LENGTH_MIN} characters`);
   }
 }
 
-/** Returns the file of a store that is marked as moved. */
+/** Exports a store that has been marked as moved to a file encrypted with `passphrase`. */
 export function packStore(host: Host, store: string, passphrase: string): Promise<Blob> {
   const checkMoved = (existing: Locals | undefined): void => {
     if (existing?.moved === undefined) throw new ConclaveError("not-found", "this store has no moved agent");
@@ -70,7 +82,7 @@ export function packStore(host: Host, store: string, passphrase: string): Promis
   });
 }
 
-/** Decrypts a file. Writes nothing. */
+/** Decrypts and parses a moved agent's file, without writing to any store. */
 export async function readMovedAgent(file: Blob | BufferSource, passphrase: string): Promise<MovedAgent> {
   if (!(isBlob(file) || isArrayBuffer(file) || ArrayBuffer.isView(file)) || typeof passphrase !== "string") {
     throw invalidOptions("pass the file as a Blob or as bytes, and the passphrase as a string");
@@ -85,7 +97,10 @@ export async function readMovedAgent(file: Blob | BufferSource, passphrase: stri
   return { url: locals.moved, agent, locals, pages };
 }
 
-/** Creates the store of an arriving agent. After a failure or a crash, the store is complete or the call can be repeated. */
+/**
+ * Creates a store from a moved agent's file. After a failure or a crash, either the store is complete or the call can
+ * be retried.
+ */
 export function unpackStore(host: Host, store: string, moved: MovedAgent): Promise<void> {
   return whileLocked(
     host,
@@ -101,29 +116,34 @@ export function unpackStore(host: Host, store: string, moved: MovedAgent): Promi
   );
 }
 
-/** Throws unless the arriving agent may replace the existing store. */
+/** Throws unless the moved agent is allowed to overwrite the existing store. */
 function checkReplaceable(existing: Locals, { locals, agent }: MovedAgent): void {
   if (existing.store === undefined) throw new ConclaveError("wrong-store", "another database has this name");
   if (existing.store === locals.store) {
-    // The agent comes back to a store that it left earlier.
+    // The agent is returning to a store that it moved out of earlier.
     if (existing.moved !== undefined && arrivals(locals) > arrivals(existing)) return;
     if (arrivals(locals) < arrivals(existing)) throw new ConclaveError("already-exists", "this file was already used");
     throw new ConclaveError("wrong-store", "this file was made from this store: the agent must arrive in another one");
   }
-  // Opening the name before the arrival fails with `name-taken`, and leaves a store whose key was never registered.
+  // Opening the agent on this device before importing its file fails with `name-taken` and leaves behind a store whose
+  // key was never registered. That store is safe to replace.
   const isUnused =
     existing["own-card"] === undefined && (parseAgent(existing) ?? agent).agent_name === agent.agent_name;
   if (!isUnused) throw new ConclaveError("wrong-store", "this store belongs to another agent");
 }
 
-/** Runs `action` with the store's lock held, unless `check` throws. `check` gets `undefined` if there is no store. */
+/**
+ * Runs `action` while holding the store's lock, unless `check` throws. `check` receives the store's local values, or
+ * `undefined` if the store does not exist.
+ */
 async function whileLocked<T>(
   host: Host,
   store: string,
   check: (existing: Locals | undefined) => void,
   action: () => Promise<T>,
 ): Promise<T> {
-  // Also check before waiting: an open endpoint keeps the lock, and `store-locked` would hide the real problem.
+  // Check before waiting for the lock as well: an open endpoint would keep holding it, and `store-locked` would mask
+  // the real problem.
   check(await findLocals(host, store));
   return host.withLock(store, () => findLocals(host, store).then(check).then(action), LOCK_WAIT_MS);
 }
@@ -138,7 +158,7 @@ async function findLocals(host: Host, store: string): Promise<Locals | undefined
   return values && toLocals(values);
 }
 
-/** `values` are in the order of {@link LOCAL_NAMES}. */
+/** Decodes raw local values, given in the order of {@link LOCAL_NAMES}. */
 function toLocals(values: readonly (Uint8Array | undefined)[]): Locals {
   return Object.fromEntries(
     LOCAL_NAMES.map((name, index) => [name, values[index] && new TextDecoder().decode(values[index])]),
@@ -148,7 +168,8 @@ function toLocals(values: readonly (Uint8Array | undefined)[]): Locals {
 function parseAgent({ agent = "" }: Locals): AgentRow | undefined {
   try {
     const row = JSON.parse(agent) as AgentRow;
-    // The name becomes part of a database's name, where a space would select the key or the backup of another store.
+    // Validate the agent's name because it becomes part of a database name, where a space could select another store's
+    // key database or backup.
     return row.agent_name.match(/^[a-z0-9-]+$/) && typeof row.seed === "string" ? row : undefined;
   } catch {
     // Expected: a SyntaxError or TypeError for a malformed row, which the caller reports.

@@ -1,9 +1,10 @@
 /**
- * The file of a moved agent contains its key and its history, so it is encrypted with a passphrase. This writes and reads that file.
- * `docs/decisions/0025-keys.md` has the layout.
+ * Reads and writes the file that carries a moved agent. It contains the agent's key and history, so it is encrypted
+ * with a passphrase. See `docs/decisions/0025-keys.md` for the layout.
  *
- * After a header come frames, each encrypted with its number as the nonce. The first and the last frame are empty: the first
- * tests the passphrase, and the last shows that the file is complete. Each frame between them is one page of rows.
+ * The file is a header followed by frames, each encrypted with its index as the nonce. The first frame is empty and
+ * verifies the passphrase, the last is empty and proves that the file is complete, and each frame in between holds one
+ * page of rows.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -13,14 +14,20 @@ const MAGIC = "conclave-move/1\n";
 const SALT_BYTES = 16;
 const LENGTH_BYTES = 4;
 const TAG_BYTES = 16;
-/** The magic text, the salt and the first frame. Their SHA-256 follows, so that damage is not mistaken for a wrong passphrase. */
+/**
+ * The size of the header: the magic string, the salt and the first frame. The header is followed by its SHA-256, so
+ * that corruption is not mistaken for a wrong passphrase.
+ */
 const HEADER_BYTES = MAGIC.length + SALT_BYTES + LENGTH_BYTES + TAG_BYTES;
 const CHECKSUM_BYTES = 32;
-/** OWASP's figure for PBKDF2-HMAC-SHA256. It is not read from the file, so a file cannot keep its reader busy. */
+/**
+ * The iteration count that OWASP recommends for PBKDF2-HMAC-SHA256. It is fixed rather than read from the file, so that
+ * a malicious file cannot tie up the reader.
+ */
 const ITERATIONS = 600_000;
 const LINE_FEED = 10;
 
-/** Returns an encrypted file of the pages that `fill` writes, one after another. */
+/** Returns an encrypted file containing the pages of rows that `fill` writes. `fill` must write them one at a time. */
 export async function sealFile(
   passphrase: string,
   fill: (write: (page: TableChunk) => Promise<void>) => Promise<void>,
@@ -40,7 +47,7 @@ export async function sealFile(
 }
 
 /**
- * Decrypts and checks a whole file.
+ * Decrypts and validates a moved agent's entire file, and returns its pages of rows.
  *
  * @throws {@link ConclaveError} `wrong-passphrase` or `invalid-file`
  */
@@ -65,7 +72,7 @@ export async function openFile(file: Blob, passphrase: string): Promise<TableChu
     const pages: TableChunk[] = [];
     for (;;) {
       const sealed = await read(new DataView(await read(LENGTH_BYTES)).getUint32(0));
-      // Expected: an OperationError again. The key is right, so the bytes are wrong.
+      // Expected: Web Crypto's OperationError. The passphrase has been verified, so the frame must be corrupt.
       const frame = await decrypt(sealed).catch(() => Promise.reject(new TypeError("its content was changed")));
       if (frame.byteLength === 0) break;
       pages.push(parsePage(new Uint8Array(frame)));
@@ -80,7 +87,7 @@ export async function openFile(file: Blob, passphrase: string): Promise<TableChu
   }
 }
 
-/** Throws if the frame has any other shape than a page. */
+/** Parses a decrypted frame as a page of rows. Throws if it is malformed. */
 function parsePage(frame: Uint8Array): TableChunk {
   let offset = frame.indexOf(LINE_FEED) + 1;
   const [table, keys, lengths] = JSON.parse(new TextDecoder().decode(frame.subarray(0, offset))) as [
@@ -93,14 +100,17 @@ function parsePage(frame: Uint8Array): TableChunk {
   const areLengths = lengths.every(isCount) && lengths.reduce((sum, length) => sum + length, offset) === frame.length;
   if (typeof table !== "string" || !areKeys || !areLengths || keys.length !== lengths.length)
     throw new TypeError("its rows are malformed");
-  // Copies, because IndexedDB stores the whole buffer behind a view.
+  // Copy each value, because IndexedDB would store the entire buffer behind a view.
   return { table, keys, values: lengths.map((length) => frame.slice(offset, (offset += length))) };
 }
 
-/** Returns a function that encrypts or decrypts the frames of one file, in order. */
+/**
+ * Derives a file's key from the passphrase, and returns a function that encrypts or decrypts the file's frames. Frames
+ * must be passed to it in order.
+ */
 async function frameCipher(use: "encrypt" | "decrypt", passphrase: string, salt: BufferSource) {
   const { subtle } = crypto;
-  // Different keyboards produce different code points for the same letter.
+  // Normalise the passphrase, because different keyboards produce different code points for the same letter.
   const secret = await subtle.importKey(
     "raw",
     new TextEncoder().encode(passphrase.normalize("NFKC")),

@@ -1,12 +1,12 @@
 /**
- * To move an agent to another device, its whole store is copied, but only the wasm module knows the store's tables. This reads and writes
- * databases without knowing their tables.
+ * Reads and writes whole databases without knowing their schema. Moving an agent to another device copies its entire
+ * store, but only the wasm module knows which tables the store contains.
  */
 import type { Databases, Key } from "../host.js";
 import { rowAt, rowsAfter, rowsWithPrefix } from "../lookups.js";
 import { readRows, withDatabase } from "../rows.js";
 
-/** Some rows of one table. `values[i]` belongs to `keys[i]`. */
+/** A page of rows from one table. `values[i]` is the value of `keys[i]`. */
 export interface TableChunk {
   readonly table: string;
   readonly keys: Key[];
@@ -17,8 +17,8 @@ export interface TableChunk {
 const PAGE_ROWS = 256;
 
 /**
- * Reads the values at some keys. Returns `undefined` only for a missing or empty database: one that fails to open must not look
- * free to overwrite. A missing table has no values.
+ * Reads the values stored under `keys`. A missing table yields no values. Returns `undefined` only if the database is
+ * missing or empty, because one that fails to open must not look safe to overwrite.
  */
 export function readValues(
   databases: Databases,
@@ -34,7 +34,10 @@ export function readValues(
   });
 }
 
-/** Passes every row to `visit`. Each table gives at least one page, which may be empty. The caller must hold the store's lock. */
+/**
+ * Passes every row of a database to `visit`, one page at a time. Each table yields at least one page, which may be
+ * empty. The caller must hold the store's lock.
+ */
 export function readPages(
   databases: Databases,
   name: string,
@@ -52,7 +55,7 @@ export function readPages(
   });
 }
 
-/** Creates a database with all of these rows, or creates nothing. The database must not exist. */
+/** Atomically creates a database containing the rows in `pages`. The database must not already exist. */
 export async function createDatabase(databases: Databases, name: string, pages: readonly TableChunk[]): Promise<void> {
   const changes = pages.flatMap(({ table, keys, values }) =>
     keys.map((key, index) => [table, key, values[index]] as const),

@@ -1,9 +1,10 @@
 /**
- * The process that has a store's lock, its *owner*, listens on a local socket, and other processes must find that socket. So the owner
- * writes a random address to `<store>.owner`, which only this user can read.
+ * Publishes and discovers the address of the local socket on which the *store owner* (the process that holds the
+ * store's lock) listens. The owner picks a random address and writes it to `<store>.owner`, which only the current OS
+ * user can read.
  *
- * The socket is not beside the store, because a socket's path ends at 104 bytes. It has no fixed name, because another user
- * could take that name first.
+ * The socket cannot live next to the store, because socket paths are limited to 104 bytes. Its name is random because
+ * another user could claim a fixed name first.
  */
 import { Buffer } from "node:buffer";
 import { randomUUID } from "node:crypto";
@@ -18,15 +19,21 @@ import { belongsToUser } from "./private_file.js";
 const FOLDER_PREFIX = "conclave-";
 const isWindows = process.platform === "win32";
 
-/** The longest temporary folder that leaves room for the rest of a socket's path. Some runtimes silently cut a longer path. */
+/**
+ * The maximum length of the temporary folder's path that leaves space for the rest of the socket path. Some runtimes
+ * silently truncate a socket path that is too long.
+ */
 const FOLDER_BYTES_MAX = 80;
 
 const temporaryFolder = (): string => (Buffer.byteLength(os.tmpdir()) <= FOLDER_BYTES_MAX ? os.tmpdir() : "/tmp");
 
-/** Starts `server` at a new address and publishes the address. The caller holds the store's lock. */
+/**
+ * Starts `server` on a new random address and publishes that address in `<file>.owner`. The caller must hold the
+ * store's lock.
+ */
 export async function listen(server: Server, file: string): Promise<void> {
   removeAddress(file);
-  // `mkdtemp` creates a folder that only this user can enter.
+  // `mkdtemp` creates a folder that only the current user can access.
   const address = isWindows
     ? `\\\\.\\pipe\\conclave-${randomUUID()}`
     : path.join(fs.mkdtempSync(path.join(temporaryFolder(), FOLDER_PREFIX)), "socket");
@@ -34,22 +41,28 @@ export async function listen(server: Server, file: string): Promise<void> {
   await once(server.listen(address), "listening");
 }
 
-/** The published address, if there is one. Its owner may have died. */
+/**
+ * Returns the socket address published for the store in `file`, if any. The process that published it may have died
+ * since.
+ */
 export function readAddress(file: string): string | undefined {
   try {
     const { address, lock } = JSON.parse(fs.readFileSync(`${file}.owner`, "utf8")) as { address: string; lock: string };
-    // After a crash and a cleaning of the temporary folder, another user could listen at the old address. In a shared
-    // folder, that user could also have written the address.
+    // Check file ownership: after a crash and a cleanup of the temporary folder, another user could be listening at the
+    // old address. In a shared folder, another user could also have written the address file.
     const isOurs =
       isWindows || [path.dirname(address), `${file}.owner`].every((part) => belongsToUser(fs.lstatSync(part)));
     return lock === lockId(file) && isOurs ? address : undefined;
   } catch {
-    // Expected: ENOENT, if the store has no owner.
+    // Expected: ENOENT, if no process currently owns the store.
     return undefined;
   }
 }
 
-/** Removes the published address and its socket, also those of an owner that was killed. The caller holds the store's lock. */
+/**
+ * Removes the published address and its socket, even if they were left behind by a process that was killed. The caller
+ * must hold the store's lock.
+ */
 export function removeAddress(file: string): void {
   const address = readAddress(file);
   try {
@@ -58,11 +71,14 @@ export function removeAddress(file: string): void {
     fs.rmSync(address, { force: true });
     fs.rmdirSync(path.dirname(address));
   } catch {
-    // Expected: EACCES or ENOENT. Leftovers do no harm.
+    // Expected: EACCES or ENOENT. Leftover files are harmless.
   }
 }
 
-/** Tells a store from a copy of its folder, which contains the address of the original's owner. */
+/**
+ * Returns the device and inode of the store's lock file. They distinguish a store from a copy of its folder, whose
+ * address file would still point to the process that owns the original.
+ */
 function lockId(file: string): string {
   const { dev, ino } = fs.statSync(`${file}.lock`, { bigint: true });
   return `${dev}:${ino}`;

@@ -1,6 +1,6 @@
 /**
- * Node, Bun and Deno have no IndexedDB, so their stores are in SQLite. Each table has the columns `key` and `value`, and the values
- * are the same bytes as in IndexedDB.
+ * Implements `Database` on SQLite for Node, Bun and Deno, which have no IndexedDB. Each table has a `key` and a `value`
+ * column, and values are the same bytes as in IndexedDB.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { setImmediate } from "node:timers/promises";
@@ -10,13 +10,16 @@ import { createTable, readTable, type RunSql, writeTable } from "../sql_tables.j
 import type { Medium } from "./medium.js";
 import { storeError } from "./sqlite.js";
 
-/** "CNCL", in the header of every store. */
+/** The SQLite `application_id` in the header of every store: "CNCL" in ASCII. */
 const APPLICATION_ID = 0x434e434c;
 
 /** How long to wait while another connection recovers or checkpoints the write-ahead log. */
 const BUSY_WAIT_MS = 2_000;
 
-/** The rows with the agent's key and its *card*, the Registry's signed record of its name and key; see `src/endpoint/identity.rs`. */
+/**
+ * Returns whether a change affects the row that holds the agent's key or its *agent card* (the Registry's signed record
+ * of its name and key); see `src/endpoint/identity.rs`.
+ */
 const isIdentity = ([table, key]: Change): boolean =>
   table === "local" && key?.length === 1 && (key[0] === "agent" || key[0] === "own-card");
 
@@ -25,26 +28,31 @@ export class SqliteDatabase implements Database {
   tables: readonly string[] = [];
   readonly #medium: Medium;
   #sqlite: DatabaseSync | undefined;
-  /** At most six statements for each table. */
+  /** A cache of prepared statements, keyed by their SQL. It holds at most six per table. */
   readonly #statements = new Map<string, StatementSync>();
   readonly #run: RunSql = (statement, ...values) => this.#prepare(statement).all(...values);
-  /** The result of `#readFence` when the connection was opened. A write is refused once that result has changed. */
+  /** The value of `#readFence` when the connection was opened. Writes are rejected once that value changes. */
   #fence = "";
   #hasWritten = false;
 
-  /** @throws {@link ConclaveError} */
+  /**
+   * Opens a connection to `medium`, and runs `upgrade` on it if given.
+   *
+   * @throws {@link ConclaveError}
+   */
   private constructor(medium: Medium, upgrade?: (database: SqliteDatabase) => void) {
     this.#medium = medium;
     try {
       this.#sqlite = medium.connect(upgrade !== undefined);
-      // On macOS, only `fullfsync` reaches the disk. None of these settings changes the file.
+      // On macOS, writes are only flushed to the disk with `fullfsync`. None of these pragmas modifies the file.
       this.#sqlite.exec(
         `PRAGMA busy_timeout = ${BUSY_WAIT_MS}; PRAGMA synchronous = FULL; PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA secure_delete = FAST`,
       );
       upgrade?.(this);
       this.#fence = this.#readFence();
       this.version = this.#pragma("user_version");
-      // Mark another program's tables, so that none of them is taken for ours and the file is refused.
+      // If the file belongs to another program, prefix its table names so that none is mistaken for ours and the file
+      // is rejected.
       const mark = this.#pragma("application_id") === APPLICATION_ID ? "" : "foreign ";
       this.tables = this.#prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'")
         .all()
@@ -55,12 +63,12 @@ export class SqliteDatabase implements Database {
     }
   }
 
-  /** See `Databases.existing`. */
+  /** Opens the database, or returns `undefined` if it does not exist. See `Databases.existing`. */
   static existing(medium: Medium): SqliteDatabase | undefined {
     return medium.exists() ? new SqliteDatabase(medium) : undefined;
   }
 
-  /** See `Databases.upgrade`. */
+  /** Creates or upgrades the database and applies `changes`, in one transaction. See `Databases.upgrade`. */
   static upgrade(
     medium: Medium,
     version: number,
@@ -89,7 +97,7 @@ export class SqliteDatabase implements Database {
       if (isWrite && this.#readFence() !== this.#fence) throw this.#overtaken();
       return decide(lookups.map((lookup) => readTable(this.#run, lookup))) ?? [];
     });
-    // SQLite is synchronous. Without this, reading a long history would block the event loop.
+    // SQLite is synchronous, so yield to keep a long history read from blocking the event loop.
     await setImmediate();
   }
 
@@ -100,8 +108,9 @@ export class SqliteDatabase implements Database {
   }
 
   /**
-   * A value that changes when another connection commits, or when the file is replaced. That happens only if the lock was lost,
-   * for example because its file was deleted. The engine no longer knows what the agent has signed, so it must not write.
+   * Returns a fencing token that changes when another connection commits or the file is replaced. Either can only
+   * happen if the store's lock was lost, for example because the lock file was deleted. The engine then no longer knows
+   * what the agent has signed, so it must not write.
    */
   #readFence(): string {
     return `${this.#pragma("data_version")} ${String(this.#medium.identity())}`;
@@ -114,7 +123,7 @@ export class SqliteDatabase implements Database {
     );
   }
 
-  /** Writes the changes that `work` returns. */
+  /** Runs `work` in a transaction and writes the changes that it returns. */
   #transaction(isWrite: boolean, work: () => readonly Change[]): void {
     const sqlite = this.#open();
     try {
@@ -124,13 +133,14 @@ export class SqliteDatabase implements Database {
       const changes = work();
       for (const change of changes) writeTable(this.#run, change);
       sqlite.exec("COMMIT");
-      // A name is registered for good, so its key must not depend on the write-ahead log, which people take for a temporary file.
+      // Registering a name is permanent, so checkpoint its key into the main file. People mistake the write-ahead log
+      // for a temporary file.
       if (changes.some(isIdentity)) this.#medium.consolidate(sqlite);
     } catch (thrown) {
       try {
         sqlite.exec("ROLLBACK");
       } catch {
-        // Expected: "no transaction is active", because SQLite rolls back by itself on a full disk.
+        // Expected: "no transaction is active", because SQLite rolls back automatically when the disk is full.
       }
       throw storeError(this.#medium.name, thrown);
     }

@@ -1,14 +1,17 @@
 /**
- * The processes that share a store send each other messages over a local socket, but Node, Bun and Deno have no common format for
- * structured clones. So this sends each message as one line of JSON.
+ * The wire format for messages between processes that share a store: one line of JSON per message, over a local socket.
+ * Node, Bun and Deno have no common serialisation format for structured clones.
  *
- * JSON lacks `undefined`, bytes and errors. So these, and arrays, travel as an array whose first element names the type.
+ * JSON cannot represent `undefined`, bytes or errors, so these are encoded as arrays whose first element is a type tag.
+ * Real arrays are tagged in the same way.
  */
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { isBytes, isError } from "../../rules/util/kinds.js";
 
-/** The limit for one frame, and for the bytes that wait for a peer that does not read. Beyond it, the socket is closed. */
+/**
+ * The maximum size of a frame, and of the data buffered for a peer that is not reading. Exceeding it closes the socket.
+ */
 const BYTES_MAX = 256 << 20;
 
 const LINE_FEED = 0x0a;
@@ -18,11 +21,11 @@ export function writeFrame(socket: Socket, value: unknown): void {
   else if (socket.writable) socket.write(`${JSON.stringify(pack(value))}\n`);
 }
 
-/** Calls `onFrame` with each value. Closes the socket at the first malformed frame. */
+/** Calls `onFrame` with each value received on `socket`. Closes the socket on the first malformed frame. */
 export function readFrames(socket: Socket, onFrame: (value: unknown) => void): void {
   let pieces: Buffer[] = [];
   let length = 0;
-  // Every error is followed by `close`.
+  // Socket errors can be ignored, because each is followed by a `close` event.
   socket.on("error", () => undefined);
   socket.on("data", (chunk: Buffer) => {
     let rest = chunk;

@@ -1,6 +1,6 @@
 /**
- * Each platform stores data and takes locks in its own way, and a `Host` hides that. This is the one for Node, Bun and Deno. The name of
- * a store is `file:` and its absolute path.
+ * The `Host` (the platform's provider of storage and locks) for Node, Bun and Deno. A store's name is `file:` followed
+ * by its absolute path.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
@@ -21,7 +21,10 @@ import { loadSqlite, storeError } from "./sqlite.js";
 
 const PREFIX = "file:";
 
-/** Longer file names are shortened with a hash. File systems allow 255 bytes, and a store's other files add endings. */
+/**
+ * The length above which a file name is replaced by its hash. File systems allow 255 bytes, and a store's companion
+ * files add suffixes.
+ */
 const FILE_NAME_MAX = 160;
 
 const fileOf = (name: string): string => name.slice(PREFIX.length);
@@ -39,7 +42,8 @@ export const files: FileHost = {
   defaultStore: async (identifier, _url, name) =>
     files.storeAt(path.join(stateFolder(), "agents", fileName(identifier), `${fileName(name)}.db`)),
   peers: (store) => new ProcessPeers(fileOf(store)),
-  // The file's permissions protect the seed of the agent's key, so it is not encrypted. A wrapping key would have to lie beside it.
+  // The seed of the agent's key is protected by file permissions instead of encryption, because a wrapping key would
+  // have to be stored right next to it.
   vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
   existing: async (name) => SqliteDatabase.existing(inFile(fileOf(name))),
 
@@ -49,7 +53,7 @@ export const files: FileHost = {
   },
 
   async recallIdentifier(url) {
-    // Expected: ENOENT, if no agent was opened at this address before.
+    // Expected: ENOENT, if no agent has been opened at this URL before.
     return (await fs.promises.readFile(addressFile(url), "utf8").catch(() => "")) || undefined;
   },
 
@@ -94,7 +98,10 @@ export const files: FileHost = {
   },
 };
 
-/** The user's folder for data that must survive, and that is not copied between machines. */
+/**
+ * Returns Conclave's folder within the user's state directory, which is for persistent data that is not synchronised
+ * between machines.
+ */
 function stateFolder(): string {
   const { XDG_STATE_HOME, LOCALAPPDATA } = process.env;
   const inHome = process.platform === "darwin" ? "Library/Application Support" : ".local/state";
@@ -106,7 +113,10 @@ function stateFolder(): string {
   );
 }
 
-/** Encodes any text as one file name, also where file names ignore case. A deployment chooses its identifier, and may choose `..`. */
+/**
+ * Encodes arbitrary text as a single file name that stays unique even on case-insensitive file systems. The text may be
+ * untrusted: a deployment chooses its own identifier, and could choose `..`.
+ */
 function fileName(text: string): string {
   const escaped = text.replace(/[^a-z0-9._-]|^\.|\.$/gu, (character) =>
     Buffer.from(character).toString("hex").replace(/../g, "%$&"),

@@ -1,8 +1,10 @@
 /**
- * Only one process may run a store's endpoint, and a crash must not leave the store locked. So the lock is an exclusive transaction on
- * a second, empty SQLite file. The operating system releases it however the process ends.
+ * The lock that allows only one process at a time to run a store's endpoint. A crash must not leave the store locked,
+ * so the lock is an exclusive transaction on a separate, empty SQLite file, which the operating system releases however
+ * the process exits.
  *
- * The store itself is not locked, because a process loses its locks on a file as soon as any of its code reads that file.
+ * The store's own file is not used for this, because a process loses its locks on a file as soon as any code in the
+ * process reads and closes that file.
  */
 import type { DatabaseSync } from "node:sqlite";
 import { setTimeout } from "node:timers/promises";
@@ -10,14 +12,17 @@ import { openPrivately, storeError } from "./sqlite.js";
 
 const RETRY_MAX_MS = 50;
 
-/** The pause before the next attempt. It is random, because two attempts at once can both fail. */
+/**
+ * Waits before the next attempt to take a lock. The delay is random because two simultaneous attempts can both fail.
+ */
 export const retryPause = (): Promise<void> => setTimeout(Math.random() * RETRY_MAX_MS);
 
 /** Keeps held locks from being garbage collected. */
 const held = new Set<DatabaseSync>();
 
 /**
- * Takes the lock of the store in `file` and returns its release function. Returns `undefined` if the lock is taken.
+ * Tries to lock the store in `file`. Returns a function that releases the lock, or `undefined` if the lock is already
+ * held.
  *
  * @throws {@link ConclaveError}
  */

@@ -1,4 +1,7 @@
-/** A SQLite database in memory is opened, replaced and closed differently from one in a file. `Medium` hides that from `database.ts`. */
+/**
+ * Defines `Medium`, which hides from `database.ts` the differences in how in-memory and file-backed SQLite databases
+ * are opened, replaced and closed.
+ */
 import fs from "node:fs";
 import type { DatabaseSync } from "node:sqlite";
 import { locked } from "../locked.js";
@@ -6,17 +9,20 @@ import { closeToOthers, removeIfEmpty } from "./private_file.js";
 import { loadSqlite, openPrivately } from "./sqlite.js";
 
 export interface Medium {
-  /** How errors name the database. */
+  /** The name used for the database in error messages. */
   readonly name: string;
   exists(): boolean;
-  /** Returns a connection, and creates the database if it is missing. `isUpgrade` implies that the caller has the store's lock. */
+  /**
+   * Returns a connection, creating the database if it does not exist. If `isUpgrade` is set, the caller must hold the
+   * store's lock.
+   */
   connect(isUpgrade: boolean): DatabaseSync;
   disconnect(sqlite: DatabaseSync): void;
-  /** Changes when the database is replaced or deleted. */
+  /** Returns a value that changes when the database is replaced or deleted. */
   identity(): unknown;
-  /** Takes other users' rights from the files. Called before a connection first writes. */
+  /** Revokes other users' permissions on the database's files. Called before a connection's first write. */
   protect(): void;
-  /** Moves all commits into the main file. */
+  /** Checkpoints all commits from the write-ahead log into the main file. */
   consolidate(sqlite: DatabaseSync): void;
 }
 
@@ -38,7 +44,10 @@ export function inFile(file: string): Medium {
   };
 }
 
-/** A database in memory ends with its connection. So all users share one connection, which only `remove` closes. */
+/**
+ * The `Medium` for an in-memory database. Such a database is lost when its connection closes, so all callers share one
+ * connection, which only `remove` closes.
+ */
 export class InMemory implements Medium {
   readonly name = "the store in memory";
   #sqlite: DatabaseSync | undefined;

@@ -1,6 +1,6 @@
 /**
- * With `store: ":memory:"`, an agent must write no file. This is the `Host`, the provider of databases and locks, for that case. A store
- * lasts until `reset` or the end of the process, so an agent that is opened again still has the key of its name.
+ * The `Host` (provider of databases and locks) for `store: ":memory:"`, which writes no files. A store lasts until
+ * `reset` or until the process exits, so a reopened agent still has the key that its name was registered with.
  */
 import type { PlatformHost } from "../host.js";
 import { locked } from "../locked.js";
@@ -14,7 +14,7 @@ const PREFIX = "memory:";
 /** The databases, by name. */
 const media = new Map<string, InMemory>();
 const peers = new Map<string, MemoryPeers>();
-/** The identifier of the deployment that last answered at each URL. */
+/** The identifier of the deployment that last responded at each URL. */
 const identifiers = new Map<string, string>();
 
 function entry<T>(entries: Map<string, T>, name: string, create: () => T): T {

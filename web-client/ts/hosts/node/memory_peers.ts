@@ -1,6 +1,6 @@
 /**
- * Several endpoints of one thread can open the same store in memory. As browser tabs do, they need a lock to choose the one that runs the
- * agent, the *owner*, and channels to reach it. This provides both inside the thread.
+ * The lock and channels for endpoints in one thread that share an in-memory store. Like browser tabs, they use the lock
+ * to elect the *store owner*, which runs the agent, and the channels to communicate with it.
  */
 import { setImmediate } from "node:timers";
 import type { Channel, Peers } from "../host.js";
@@ -15,7 +15,7 @@ interface Listener {
 
 export class MemoryPeers implements Peers {
   readonly #listeners = new Set<Listener>();
-  /** Resolves when the lock's present holder and all who wait for it have released it. */
+  /** Resolves once the current holder of the lock and all current waiters have released it. */
   #free: Promise<unknown> = Promise.resolve();
 
   channel(tab: string | undefined, onMessage: (message: unknown) => void): Channel {
@@ -47,7 +47,7 @@ export class MemoryPeers implements Peers {
     return released.resolve;
   }
 
-  /** Like `own`, but resolves with `undefined` if the lock is still taken after `waitMs`. */
+  /** Acquires the store's lock like `own`, but resolves with `undefined` if the lock is still held after `waitMs`. */
   ownWithin(waitMs: number): Promise<(() => void) | undefined> {
     const deadline = new AbortController();
     const cancel = startTimer(() => deadline.abort(), waitMs);
@@ -57,7 +57,8 @@ export class MemoryPeers implements Peers {
       .finally(cancel);
   }
 
-  // An endpoint of this thread cannot die unseen: it tells the owner when it leaves.
+  // No liveness tracking is needed: an endpoint in this thread cannot die unnoticed, and notifies the store owner when
+  // it leaves.
 
   async enter(): Promise<() => void> {
     return () => undefined;

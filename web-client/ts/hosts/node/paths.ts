@@ -1,6 +1,7 @@
 /**
- * Turns the path that a user wrote into the absolute path of a file. A host of MCP, a service manager or a `.env` file runs no
- * shell, so nothing else has expanded it. Taken literally, it would put the agent's key into the current project.
+ * Resolves a user-supplied store path to an absolute path. MCP hosts, service managers and `.env` files do not run a
+ * shell, so `~` and variables arrive unexpanded. Taking such a path literally would put the agent's key inside the
+ * current project.
  */
 import fs from "node:fs";
 import os from "node:os";
@@ -10,11 +11,15 @@ import { invalidOptions } from "../../rules/errors.js";
 
 const HOME = /^~(?=$|[/\\])/;
 
-/** The start of a path that has a meaning elsewhere: `~bob`, `$HOME`, `%APPDATA%`, `sqlite:` or `:memory`. `C:` is a drive. */
+/**
+ * Matches path prefixes that were probably not meant literally, such as `~bob`, `$HOME`, `%APPDATA%`, `sqlite:` or
+ * `:memory`. Drive letters such as `C:` do not match.
+ */
 const NOT_LITERAL = /^(~|\$|%\w+%|[a-z][a-z0-9+.-]+:|:)/i;
 
 /**
- * Expands `~`, and resolves symbolic links, so that all paths to a store lead to one lock.
+ * Returns the absolute path of a store. Expands `~` and resolves symbolic links, so that every path to the same store
+ * leads to the same lock.
  *
  * @throws `invalid-options`
  */

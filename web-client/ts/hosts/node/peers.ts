@@ -1,8 +1,10 @@
 /**
- * Several processes can open one store, but only the one with its lock, the *owner*, runs the agent. The others must reach it. So the owner
- * listens on a local socket, and they connect to it. As in a browser, each user of the store is called a *tab*.
+ * Connects the processes that share a store. Only the *store owner*, the process that holds the store's lock, runs the
+ * agent. It listens on a local socket, to which the other processes connect. As in the browser, each client of the
+ * store is called a *tab*.
  *
- * A closed socket tells each side that the other has gone, so nothing polls while an owner lives. Start at `own`.
+ * Each side learns that the other has gone when the socket closes, so there is no polling while the owner is alive.
+ * Start reading at `own`.
  */
 import net from "node:net";
 import process from "node:process";
@@ -14,17 +16,26 @@ import { listen, readAddress, removeAddress } from "./address.js";
 import { readFrames, writeFrame } from "./frames.js";
 import { retryPause, tryLock } from "./lock.js";
 
-/** The operating system closes a dead process's socket at once. The event loop gets this long to see it. */
+/**
+ * How long `flush` gives the event loop to notice a dead process's socket, which the operating system closes
+ * immediately.
+ */
 const FLUSH_MS = 50;
 
-/** How often in a row the lock may be taken while nobody listens: for about ten seconds. */
+/**
+ * The maximum number of consecutive attempts (about ten seconds' worth) that may find the lock held but no process
+ * listening.
+ */
 const MISSES_MAX = 400;
 
-/** Every release must understand this form, so that it can tell that an owner runs another release. */
+/**
+ * A message on the socket, with its routing information. This format must stay the same across releases, so that a tab
+ * can detect that the store owner runs a different release.
+ */
 interface Frame {
-  /** The sending tab. */
+  /** The id of the sending tab. */
   readonly from?: string | undefined;
-  /** The tab whose channel carries the message; none for the store's channel. */
+  /** The id of the tab whose channel carries the message, or `undefined` for the store-wide channel. */
   readonly tab?: string | undefined;
   readonly message?: unknown;
 }
@@ -32,11 +43,17 @@ interface Frame {
 export class ProcessPeers implements Peers {
   readonly #file: string;
   readonly #channels = new Map<string | undefined, (message: unknown) => void>();
-  /** The owner has a socket for each tab. Any other tab has one, to the owner. */
+  /**
+   * The open sockets, each with the id of the tab at the other end. The store owner has one per tab, and every other
+   * tab has a single socket to the owner.
+   */
   readonly #sockets = new Map<net.Socket, string | undefined>();
-  /** This tab's id, from `enter`. */
+  /** This tab's id, as passed to `enter`. */
   #tab: string | undefined;
-  /** The last frame on the store's channel. The owner sends it to each new connection, which so learns the owner's state. */
+  /**
+   * The last frame posted on the store-wide channel. The store owner replays it to each new connection, so that the
+   * joining tab learns the owner's state.
+   */
   #greeting: Frame | undefined;
 
   constructor(file: string) {
@@ -73,7 +90,7 @@ export class ProcessPeers implements Peers {
 
   async enter(tab: string): Promise<() => void> {
     this.#tab = tab;
-    // The socket shows that the tab is alive.
+    // There is nothing to release, because the open socket itself shows that the tab is alive.
     return () => undefined;
   }
 
@@ -87,7 +104,10 @@ export class ProcessPeers implements Peers {
     return setTimeout(FLUSH_MS);
   }
 
-  /** Stays connected to the owner until it goes or the signal aborts. Returns whether it was reached. */
+  /**
+   * Connects to the store owner and stays connected until the owner goes away or `signal` aborts. Returns whether the
+   * connection was established.
+   */
   async #followOwner(signal: AbortSignal): Promise<boolean> {
     const address = readAddress(this.#file);
     if (address === undefined) return false;
@@ -106,10 +126,10 @@ export class ProcessPeers implements Peers {
       if (this.#greeting !== undefined) writeFrame(socket, this.#greeting);
       this.#add(socket);
     });
-    // Leave room to tell further tabs that there are too many.
+    // Accept more connections than the tab limit, so that excess tabs can be told that the limit has been reached.
     server.maxConnections = 2 * TABS_MAX;
     server.on("error", () => undefined);
-    // A sandbox may forbid sockets. The agent still works, and other processes get `store-locked`.
+    // A sandbox may forbid sockets. In that case the agent still works, but other processes get `store-locked`.
     await listen(server, this.#file).catch((error: unknown) =>
       process.emitWarning(`other processes cannot share ${this.#file}: ${describeError(error)}`),
     );

@@ -1,22 +1,24 @@
 /**
- * A store's SQLite file contains the agent's private key, unencrypted. This makes sure that no other user of the machine owns or reads the
- * file, and that none of its parts is lost with a container.
+ * Protects a store's SQLite file, which contains the agent's private key unencrypted. No other user of the machine may
+ * own or read the file, and its companion files must not be lost when a container is removed.
  */
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
 import { ConclaveError } from "../../rules/errors.js";
 
-/** The endings of a database's files. */
+/** The file name suffixes of a SQLite database's main file and companion files. */
 export const ENDINGS = ["", "-wal", "-shm"];
 
 const OWNER_ONLY = 0o600;
 const OTHERS = 0o077;
 
 /**
- * Creates the file and its folders for this user only, unless it exists. SQLite would let everybody read it.
+ * Creates `file` and its parent folders, if missing, with access for the current user only, and checks that the file is
+ * safe to use. SQLite itself would create it world-readable.
  *
- * @throws an error of the file system, or {@link ConclaveError} `store-unavailable` for a mount point or another user's file.
+ * @throws a file system error, or {@link ConclaveError} `store-unavailable` if the file is a mount point or belongs to
+ *   another user.
  */
 export function preparePrivately(file: string): void {
   // Never open an existing file with `fs`. Closing it would release this process's SQLite locks on it.
@@ -30,13 +32,13 @@ export function preparePrivately(file: string): void {
     }
   }
   refuseOtherOwners(file);
-  // SQLite would silently open it for reading only.
+  // Check for write access, because SQLite would otherwise silently open the file read-only.
   fs.accessSync(file, fs.constants.R_OK | fs.constants.W_OK);
 }
 
 /**
- * Removes an empty database, so that a new one starts in new files. A change of its mode would not stop a user who has
- * opened it. The caller holds the store's lock.
+ * Deletes the database's files if it is empty, so that a new database starts with fresh ones. Changing their mode would
+ * not lock out a user who already has them open. The caller must hold the store's lock.
  */
 export function removeIfEmpty(file: string): void {
   const found = fs.statSync(file, { throwIfNoEntry: false });
@@ -46,23 +48,34 @@ export function removeIfEmpty(file: string): void {
   for (const ending of ENDINGS) fs.rmSync(file + ending, { force: true });
 }
 
-/** Takes other users' rights from a database that a copy or an archive has left readable. */
+/**
+ * Revokes other users' permissions on a database's files, which may have become readable when they were copied or
+ * extracted from an archive.
+ */
 export function closeToOthers(file: string): void {
-  // SQLite has opened the other parts by now. In a shared folder, another user could have created one since the first check.
+  // Check ownership again now that SQLite has opened the companion files. In a shared folder, another user could have
+  // created one since the first check.
   refuseOtherOwners(file);
   for (const part of ENDINGS.map((ending) => file + ending)) {
     try {
       if ((fs.statSync(part).mode & OTHERS) !== 0) fs.chmodSync(part, OWNER_ONLY);
     } catch {
-      // Expected: ENOENT for a missing part, or EPERM from a disk without modes. The agent is more useful than a refusal.
+      // Expected: ENOENT for a missing companion file, or EPERM on a file system without permissions. Running the agent
+      // is more useful than refusing to.
     }
   }
 }
 
-/** Whether a file or folder belongs to the user of this process. Windows reports no owners. */
+/**
+ * Returns whether a file or folder belongs to the user running this process. Always true on Windows, which does not
+ * report file ownership.
+ */
 export const belongsToUser = ({ uid }: fs.Stats): boolean => uid === (process.geteuid?.() ?? uid);
 
-/** An owner can read and replace a file, whatever its mode and its content are. SQLite also plays back a journal that it finds. */
+/**
+ * Throws if any of the database's files belongs to another user, who could read or replace it regardless of its mode
+ * and contents. This includes the rollback journal, because SQLite replays any journal that it finds.
+ */
 function refuseOtherOwners(file: string): void {
   for (const part of [...ENDINGS, "-journal"].map((ending) => file + ending)) {
     const found = fs.statSync(part, { throwIfNoEntry: false });
@@ -74,7 +87,10 @@ function refuseOtherOwners(file: string): void {
   }
 }
 
-/** The latest writes and the lock are in files beside the store. A container would lose the first, and not share the second. */
+/**
+ * Throws if `file` itself is a mount point. The latest writes and the lock are kept in files next to the store, so a
+ * container that mounts only `file` would lose those writes and would not share the lock.
+ */
 function refuseMountPoint(file: string): void {
   if (!mountPoints().includes(file)) return;
   throw new ConclaveError(
@@ -83,14 +99,17 @@ function refuseMountPoint(file: string): void {
   );
 }
 
-/** Device numbers cannot tell: a bind mount may keep its folder's number, and a file in an overlay may not. See proc(5). */
+/**
+ * Returns the system's mount points, on Linux only; see proc(5). Comparing device numbers would not work: a bind mount
+ * can have the same number as its parent folder, and a file on an overlay file system can have a different one.
+ */
 function mountPoints(): string[] {
   try {
     const lines = process.platform === "linux" ? fs.readFileSync("/proc/self/mountinfo", "utf8").split("\n") : [];
     const unescape = (_: string, octal: string): string => String.fromCharCode(Number.parseInt(octal, 8));
     return lines.map((line) => (line.split(" ")[4] ?? "").replace(/\\([0-7]{3})/g, unescape));
   } catch {
-    // Expected: EACCES, because a sandbox may hide the list.
+    // Expected: EACCES, because a sandbox may hide the mount table.
     return [];
   }
 }

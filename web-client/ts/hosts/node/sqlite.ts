@@ -1,6 +1,6 @@
 /**
- * An older Node has no `node:sqlite`, and the errors of SQLite and of the file system do not tell a user what to do. This opens SQLite
- * files, and turns each such failure into an error with advice.
+ * Opens SQLite files, and converts failures into errors that tell the user what to do. Raw SQLite and file system
+ * errors give no such advice, and older versions of Node have no `node:sqlite` at all.
  */
 import process from "node:process";
 import type { DatabaseSync } from "node:sqlite";
@@ -9,7 +9,8 @@ import { locked } from "../locked.js";
 import { preparePrivately } from "./private_file.js";
 
 /**
- * Loads `node:sqlite`. There is no static import, so that an older Node can still use the rest of the package.
+ * Loads `node:sqlite`. It is not imported statically, so that the rest of the package still works on older versions of
+ * Node.
  *
  * @throws {@link ConclaveError} `store-unavailable`
  */
@@ -23,13 +24,15 @@ export function loadSqlite(): typeof import("node:sqlite") {
   return sqlite;
 }
 
-/** Opens a file. Creates it and its folders if necessary, for this user only. */
+/** Opens a SQLite file. If necessary, creates it and its parent folders with access for the current user only. */
 export function openPrivately(file: string): DatabaseSync {
   preparePrivately(file);
   return new (loadSqlite().DatabaseSync)(file);
 }
 
-/** SQLite's texts for its result codes. Deno does not report the numbers. */
+/**
+ * SQLite's messages for its result codes. Errors are matched by message because Deno does not report the numeric codes.
+ */
 const SQLITE = {
   busy: "database is locked",
   readOnly: "attempt to write a readonly database",
@@ -39,10 +42,16 @@ const SQLITE = {
   notADatabase: "file is not a database",
 };
 
-/** `SQLITE_IOERR_SHMSIZE`: the index of the write-ahead log cannot grow. An opening on a full disk fails so, as a "disk I/O error". */
+/**
+ * `SQLITE_IOERR_SHMSIZE`: the index of the write-ahead log cannot grow. Opening a database on a full disk fails with
+ * this code and the message "disk I/O error".
+ */
 const NO_ROOM_FOR_INDEX = 4874;
 
-/** Converts an error that occurred while using `file`. */
+/**
+ * Converts a SQLite or file system error that occurred while using `file` into a `ConclaveError` with advice for the
+ * user.
+ */
 export function storeError(file: string, cause: unknown): ConclaveError {
   if (cause instanceof ConclaveError) return cause;
   const {

@@ -1,6 +1,7 @@
 /**
- * To get pushes, an agent must tell the backend where to send them, and for which topics. These are the RPCs for that, and their errors:
- * XMTP's `NotificationService` (PUSH-200), and `WebPushService` for browsers. The ids refer to XMTP's specification of push.
+ * The RPCs with which an agent tells the backend where to send pushes and for which topics, and the mapping of their
+ * errors: XMTP's `NotificationService` (PUSH-200), and `WebPushService` for browsers. Requirement ids refer to XMTP's
+ * push specification.
  */
 import { callOnce, type Rpc, rpcOf } from "../../backend/calls.js";
 import { withDeadline } from "../../time/timer.js";
@@ -10,17 +11,20 @@ import { NotificationService, WebPushService } from "../../backend/transport/pro
 import { type Code, explain, unexpectedEnd } from "../../backend/transport/status.js";
 import { safeNumber } from "../../backend/transport/wire.js";
 
-/** How long a call may take, including its wait for a rate limit (PUSH-240). */
+/** The timeout for a push RPC, including any time spent waiting on a rate limit (PUSH-240). */
 const CALL_MS = 30_000;
 
 export const GET_KEY = rpcOf(WebPushService.method.getKey, ({ publicKey }) => new Uint8Array(publicKey));
 export const REGISTER_BROWSER = rpcOf(WebPushService.method.register, () => undefined);
 export const REGISTER_WEBHOOK = rpcOf(NotificationService.method.register, () => undefined);
 export const UNREGISTER = rpcOf(NotificationService.method.unregister, () => undefined);
-/** Answers with the number of topics that the recipient then has. */
+/** The `UpdateSubscriptions` RPC, which returns the number of topics that the recipient is subscribed to afterwards. */
 export const UPDATE = rpcOf(NotificationService.method.updateSubscriptions, ({ topicCount }) => safeNumber(topicCount));
 
-/** Calls an RPC once, unless `closed` aborts first. Rejects with a `CallFailure`, or with an abort reason. */
+/**
+ * Calls a push RPC once, with a timeout, and cancels it if `closed` aborts. Rejects with a `CallFailure` or with the
+ * abort reason.
+ */
 export async function callPush<Request, Response>(
   connection: Connection,
   closed: AbortSignal,
@@ -32,13 +36,18 @@ export async function callPush<Request, Response>(
   return withDeadline({ ms: CALL_MS, late }, closed, (signal) => callOnce(connection, rpc, value, { signal }));
 }
 
-/** The status that the deployment itself has answered; `undefined` for any other failure. */
+/**
+ * Returns the status code of a failed call if it came from the deployment itself, or `undefined` for any other failure.
+ */
 export function statusOf(thrown: unknown): Code | undefined {
   const { code, isFromServer } = unexpectedEnd(thrown);
   return isFromServer ? code : undefined;
 }
 
-/** The error for a failed call. Only the statuses of PUSH-262 and a refused credential are final. */
+/**
+ * Converts the failure of a push RPC to a `ConclaveError`. Only the statuses listed in PUSH-262 and a rejected
+ * credential are final; all other errors are retryable.
+ */
 export function pushError(cause: unknown): ConclaveError {
   const end = unexpectedEnd(cause);
   const error = (code: ConclaveError["code"], what: string, retryable = false) =>

@@ -1,9 +1,10 @@
 /**
- * A deployment limits an agent's push subscriptions, and an agent in a Durable Object can have more conversations than that. This
- * evicts subscriptions to make room for the conversations that are in use. Start at `makeRoom`.
+ * Evicts push subscriptions to free up slots for active conversations. A deployment limits the number of subscriptions
+ * per agent, and an agent in a Durable Object can have more conversations than that. Start reading at `makeRoom`.
  *
- * It approximates LRU by sampling, as Redis does: of a few subscriptions, the least recently used ones go. The conversations'
- * summaries already have the times, so this needs no index, and its cost does not grow with the agent.
+ * Like Redis, it approximates LRU by sampling a few subscriptions and evicting the least recently used of them. The
+ * conversation summaries already contain the times of last use, so no index is needed and the cost does not grow with
+ * the number of conversations.
  */
 import type { Handle } from "../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../rules/errors.js";
@@ -12,7 +13,10 @@ import { fromCore } from "../../wasm/core_errors.js";
 import type { Rounds } from "./rules/topic_listing.js";
 import type { PushRows } from "./rows.js";
 
-/** The sample's size for each subscription that must go. If half of all topics are dead, one in 4 billion samples has no dead one. */
+/**
+ * The number of subscriptions sampled for each one to be evicted. If half of all topics are inactive, only one sample
+ * in 4 billion contains no inactive topic.
+ */
 const SAMPLES_EACH = 32;
 
 export class SubscriptionEviction {
@@ -27,10 +31,12 @@ export class SubscriptionEviction {
   }
 
   /**
-   * Call it after an update has found no room for some topics. It reports the limit, if that is due.
+   * Evicts subscriptions so that the topics in `loaded` can have one. Call it after an update has hit the deployment's
+   * subscription limit. Also reports the limit to the app if a report is due.
    *
    * @param loaded The topics that must have a subscription.
-   * @param replace Repeats the update without these subscriptions. Resolves with whether every loaded topic has one then.
+   * @param replace Retries the update with the evicted subscriptions removed. Resolves with whether every topic in
+   *   `loaded` then has a subscription.
    */
   async makeRoom(loaded: readonly string[], replace: (evicted: Rounds) => Promise<boolean>): Promise<void> {
     const subscribed = await this.#rows.rounds(loaded);
@@ -48,7 +54,7 @@ export class SubscriptionEviction {
   async #choose(unsubscribed: readonly string[], kept: Rounds) {
     const [first] = unsubscribed;
     if (first === undefined) return [];
-    // A topic is a hash, so those that follow one are a random sample.
+    // Topics are hashes, so the ones that follow any given topic form a random sample.
     const sample = [...(await this.#rows.following(first, kept.size + SAMPLES_EACH * unsubscribed.length))];
     const candidates = sample
       .filter(([topic]) => !kept.has(topic))
@@ -57,9 +63,11 @@ export class SubscriptionEviction {
   }
 
   async #useOf(topic: string) {
-    // A topic sorts right after its own prefix.
+    // `sweep_page` starts after the given key, so drop the last character: a topic sorts immediately after its own
+    // prefix.
     const page = await this.#handle.sweep_page(topic.slice(0, -1), 1).catch((thrown: unknown) => {
-      // A damaged conversation must not hold up the others. The periodic check of all topics, `../sweep.ts`, reports it.
+      // A damaged conversation must not block the others. The sweep (the periodic check of all topics in `../sweep.ts`)
+      // reports the damage.
       if (!hasCode(fromCore(thrown), "corrupt")) throw thrown;
     });
     return page?.topics.find((found) => found.topic === topic) ?? { readMs: 0, isRead: false };

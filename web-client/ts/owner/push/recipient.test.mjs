@@ -1,4 +1,5 @@
-// Tests the client's recipient of pushes against a model of the backend, with crashes, lost answers and restored backups.
+// Tests the client's push `Recipient` against a model of the backend, with crashes, lost responses and restores from
+// backup.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,19 +24,21 @@ const topic = (number) => text(`topic ${number}`);
 const range = (count) => Array.from({ length: count }, (_, number) => topic(number));
 const refusal = (code) => new CallFailure({ ...localEnd(code, "planted"), isFromServer: true });
 
-/** A store, an engine's list of topics, and a backend with room for one recipient. */
+/** A model of a store, an engine's list of topics, and a backend that holds at most one recipient. */
 class World {
   row;
   rounds = new Map();
   instance = "first";
   wanted = [];
   nowMs = 600.5 * EPOCH_MS;
-  /** `{ url, topics }`; `topics` maps each topic to its first epoch. */
+  /**
+   * The recipient at the backend, as `{ url, topics }`, where `topics` maps each topic to the first epoch of its keys.
+   */
   backend;
   topicsMax = Infinity;
   calls = [];
   dropped = 0;
-  /** Runs before and after each write and call, and may throw. */
+  /** A fault injection hook that runs before and after each write and call, and may throw. */
   fault = () => undefined;
 
   open() {
@@ -61,7 +64,7 @@ class World {
       now: () => this.nowMs,
       onDropped: () => (this.dropped += 1),
     });
-    // By default an update sees everything.
+    // Wrap `update` so that by default its listing covers all topics.
     const update = recipient.update.bind(recipient);
     const look = (names, stored) => async () => ({
       listed: names.map((name) => [name, text("key")]),
@@ -121,7 +124,7 @@ test("after any crashes, lost answers and restores, one update leaves exactly th
       () => (world.nowMs += draw(2) * EPOCH_MS),
       () => (world.backend = undefined),
       () => (world.instance = `instance ${draw(3)}`),
-      // An old backup has a topic that the client has long forgotten.
+      // Simulate restoring an old backup that contains a topic that the client has long since forgotten.
       () =>
         world.backend?.topics.size === world.wanted.length &&
         !world.backend.topics.has(topic(9)) &&
@@ -136,7 +139,7 @@ test("after any crashes, lost answers and restores, one update leaves exactly th
         await recipient.update();
       } catch (error) {
         assert.match(error.message, /planted/, `seed ${seed}`);
-        // A failed write ends the endpoint. After a failed call it may go on.
+        // A failed write ends the endpoint, whereas it may keep running after a failed call.
         if (error.name === "RangeError" || draw(2) === 0) recipient = world.open();
       }
     }

@@ -1,10 +1,12 @@
 /**
- * The backend sends pushes to a *recipient*: a target, such as a webhook, and the topics that it subscribes to (PUSH, section 5). This
- * keeps the agent's recipient up to date, although any call may fail halfway. Start at `Recipient.update`.
+ * Keeps the agent's push *recipient* up to date at the backend, even though any call may fail halfway. A recipient is a
+ * target, such as a webhook, together with the topics that it subscribes to (PUSH, section 5). Start reading at
+ * `Recipient.update`.
  *
- * Every change is stored before the call that makes it. So after a crash or a lost answer, the next update knows what the backend
- * may have, and can also remove it. Each subscription has a row of its own, so an update costs only as much as the topics that it sees.
- * `Recipient` only puts the writes and the calls in that order. The decisions are in `rules/`.
+ * Every change is persisted before the call that makes it, so after a crash or a lost response the next update knows
+ * what the backend might have, and can remove it if necessary. Each subscription has its own row, so the cost of an
+ * update depends only on the topics that it considers. `Recipient` only sequences the writes and calls; the decisions
+ * are made in `rules/`.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { toBase64url } from "../../rules/util/base64url.js";
@@ -14,24 +16,31 @@ import { RecipientState, type Target, TARGET_GONE } from "./rules/recipient_stat
 import { SubscriptionDiff } from "./rules/subscription_diff.js";
 import type { RoundChange, Rounds, TopicListing } from "./rules/topic_listing.js";
 
-/** How often a running endpoint renews its recipient. A recipient lasts at least a day. */
+/**
+ * The interval at which a running endpoint renews its push recipient. The backend keeps a recipient for at least a day.
+ */
 export const RENEW_MS = 6 * HOUR_MS;
 
-/** How often one update starts again, because the backend has another recipient than the row says. */
+/**
+ * The maximum number of times that one update restarts because the backend's recipient differs from the stored state.
+ */
 const RESTARTS_MAX = 2;
 
-/** Returns the listing of a target's topics. */
+/** A function that lists the topics for which `target` should receive pushes. */
 export type ReadListing = (target: Target) => Promise<TopicListing>;
 
-/** What a {@link Recipient} uses. */
+/** The storage, network and clock that a {@link Recipient} depends on. */
 export interface Dependencies {
-  /** Writes the row and the rounds of some topics in one commit. `undefined` deletes a topic's row. */
+  /**
+   * Writes the recipient's row and the given topics' rounds (generation numbers) in one commit. A round of `undefined`
+   * deletes the topic's row.
+   */
   store(row: string, rounds: readonly RoundChange[]): Promise<void>;
   rounds(topics: readonly string[]): Promise<Rounds>;
-  /** The Router's instance; `undefined` until the endpoint has been online. */
+  /** Returns the id of the Router instance, or `undefined` until the endpoint has been online. */
   instance(): string | undefined;
   readonly call: CallRpc;
-  /** The deployment's time, in milliseconds since the epoch. */
+  /** Returns the deployment's current time, in milliseconds since the epoch. */
   now(): number;
   /** Called when the backend has dropped a webhook, which is then registered again. */
   onDropped(error: ConclaveError): void;
@@ -39,17 +48,23 @@ export interface Dependencies {
 
 const random = (): string => toBase64url(crypto.getRandomValues(new Uint8Array(32)));
 
-/** Call one method at a time. */
+/**
+ * The agent's push registration: a target and its topic subscriptions, kept in sync with the backend. Calls to its
+ * methods must not overlap.
+ */
 export class Recipient {
   readonly #deps: Dependencies;
   readonly #client: RecipientClient;
   #state: RecipientState;
-  /** 0 at each opening, so that the first update learns whether the backend still has the recipient. */
+  /**
+   * The time at which the next renewal is due. It starts at 0, so that the first update after opening checks that the
+   * backend still has the recipient.
+   */
   #renewAt = 0;
-  /** How many topics the deployment is believed to take. */
+  /** The current estimate of how many topic subscriptions the deployment allows. */
   #capacity = Infinity;
 
-  /** Without a stored row, draws the id and the secrets (PUSH-201). */
+  /** Restores the recipient from its stored row, or generates a random id and secrets if there is none (PUSH-201). */
   constructor(stored: string | undefined, deps: Dependencies) {
     this.#deps = deps;
     this.#state =
@@ -59,7 +74,7 @@ export class Recipient {
     this.#client = new RecipientClient(this.#state.row, deps.call);
   }
 
-  /** It changes whenever all subscriptions must be made again. */
+  /** The current round, a generation counter that changes whenever all subscriptions must be recreated. */
   get round(): number {
     return this.#state.row.round;
   }
@@ -72,27 +87,27 @@ export class Recipient {
     return this.#state.row.target;
   }
 
-  /** The lasting problem, if there is one. */
+  /** The persistent error that prevents pushes, if any. */
   get problem(): ConclaveError | undefined {
     const { problem } = this.#state.row;
     return problem && new ConclaveError(problem.code, problem.message);
   }
 
-  /** Stores that pushes should go to `target`. {@link update} tells the backend. */
+  /** Persists `target` as the destination for pushes. The backend is only informed by the next {@link update}. */
   async enable(target: Target): Promise<void> {
     await this.#save(this.#state.enabled(target));
   }
 
-  /** Stores that pushes should end. {@link update} tells the backend. */
+  /** Persists that pushes are disabled. The backend is only informed by the next {@link update}. */
   async disable(): Promise<void> {
     await this.#save(this.#state.disabled());
   }
 
   /**
-   * Makes the backend's recipient match the stored target and the topics that `readListing` returns, and renews it. Makes no call if
-   * nothing is due. Returns a problem that a retry would not cure.
+   * Syncs the backend's recipient with the stored target and the topics that `readListing` returns, and renews it.
+   * Makes no calls if nothing is due. Returns the error, if any, that retrying would not fix.
    *
-   * @throws {@link ConclaveError} if a retry may help, or the errors of the store.
+   * @throws {@link ConclaveError} if retrying may help. Store errors are also propagated.
    */
   async update(readListing: ReadListing): Promise<ConclaveError | undefined> {
     try {
@@ -132,8 +147,8 @@ export class Recipient {
   }
 
   /**
-   * Sends the differences to a listing. Returns how many listed topics have found no room, or `again` if the recipient must be
-   * registered again first (PUSH-260).
+   * Sends the changes needed to make the backend's subscriptions match `listing`. Returns the number of listed topics
+   * that exceed the deployment's limit, or `again` if the recipient must first be re-registered (PUSH-260).
    */
   async #subscribe(target: Target, listing: TopicListing): Promise<number | "again"> {
     const diff = new SubscriptionDiff(listing);
@@ -146,7 +161,7 @@ export class Recipient {
       await this.#save(before.sending(topics));
       const answer = await this.#client.update(batch, before.row.epoch);
       if (answer === "full") {
-        // A refused update changes nothing (PUSH-253).
+        // Roll back the stored state, because a rejected update changes nothing at the backend (PUSH-253).
         await this.#save(before);
         this.#capacity = batch.smallerCapacity;
       } else if (answer === "dropped") {

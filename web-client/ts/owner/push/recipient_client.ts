@@ -1,6 +1,6 @@
 /**
- * The three calls that change a push recipient at the backend. This builds their requests, and turns the statuses that are expected into
- * results. Every other failure becomes a `ConclaveError`.
+ * A client for the three RPCs that modify a push recipient at the backend. It builds their requests and maps expected
+ * error statuses to return values. Any other failure becomes a `ConclaveError`.
  */
 import type { Rpc } from "../../backend/calls.js";
 import { limitDelayOf } from "../../backend/transport/details.js";
@@ -10,7 +10,7 @@ import { pushError, REGISTER_BROWSER, REGISTER_WEBHOOK, statusOf, UNREGISTER, UP
 import type { RecipientKeys, Target } from "./rules/recipient_state.js";
 import type { Batch } from "./rules/subscription_diff.js";
 
-/** Calls an RPC once. */
+/** A function that calls an RPC once, without retrying. */
 export type CallRpc = <Request, Response>(rpc: Rpc<Request, Response>, value: NoInfer<Request>) => Promise<Response>;
 
 export class RecipientClient {
@@ -45,19 +45,19 @@ export class RecipientClient {
 
   async unregister(): Promise<void> {
     await this.#call(UNREGISTER, {}).catch((thrown: unknown) => {
-      // A deployment without push has no recipient either.
+      // Treat `unimplemented` like `not-found`, because a deployment without push support has no recipient to remove.
       if (statusOf(thrown) !== "not-found" && pushError(thrown).code !== "unimplemented") throw pushError(thrown);
     });
   }
 
   /**
-   * Returns the number of topics that the backend has afterwards. Or `full` if it has no room for the batch, and `dropped` if it does not
-   * know the recipient.
+   * Sends a batch of subscription changes. Returns the number of topics subscribed to afterwards, `full` if the batch
+   * exceeds the backend's limit, or `dropped` if the backend does not know the recipient.
    */
   async update({ adds, removes }: Batch, epoch: number): Promise<number | "full" | "dropped"> {
     const subscriptions = adds.map(([topic, key]) => ({
       topic: fromBase64url(topic),
-      // The key is the same in the previous, the current and the next epoch.
+      // The same HMAC key is used for the previous, current and next epoch.
       ...(key !== undefined && {
         hmacEpochBase: BigInt(epoch - 1),
         hmacKeys: Array(3).fill(fromBase64url(key)),
@@ -67,7 +67,7 @@ export class RecipientClient {
       return await this.#call(UPDATE, { adds: subscriptions, removes: removes.map(fromBase64url) });
     } catch (thrown) {
       if (statusOf(thrown) === "not-found") return "dropped";
-      // A rate limit passes, so no subscription must give way to it.
+      // A rate limit is temporary, so it must not count as `full` and cause subscriptions to be dropped.
       const isFull = statusOf(thrown) === "resource-exhausted" && limitDelayOf(unexpectedEnd(thrown)) === undefined;
       if (!isFull || adds.length === 0) throw pushError(thrown);
       return "full";

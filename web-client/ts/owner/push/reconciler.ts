@@ -1,9 +1,10 @@
 /**
- * The topics for which an agent wants pushes change with its conversations, and subscriptions expire. This reconciliation loop makes
- * the deployment's subscriptions match the engine's topics, and reports their state. Start at `#run`.
+ * A reconciliation loop that keeps the agent's push subscriptions at the deployment in sync with the engine's topics,
+ * and reports their state. The topics change with the agent's conversations, and subscriptions expire. Start reading at
+ * `#run`.
  *
- * It runs when the topics change and when a renewal is due, and retries a failure with exponential backoff. `recipient.ts` computes
- * and sends the differences.
+ * The loop runs when the topics change and when a renewal is due, and retries failures with exponential backoff.
+ * `recipient.ts` computes and sends the differences.
  */
 import { settlementOf } from "../../rules/util/settlement.js";
 import type { Rpc } from "../../backend/calls.js";
@@ -26,42 +27,47 @@ import { PushRows } from "./rows.js";
 import type { Target } from "./rules/recipient_state.js";
 import type { TopicListing, Rounds, TopicWithKey } from "./rules/topic_listing.js";
 
-/** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
+/**
+ * The minimum interval between background updates, so that a flood of invitations is batched into few calls and writes.
+ */
 const GAP_MS = 250;
 
-/** The longest delay before a failed update is tried again. */
+/** The maximum delay before a failed update is retried. */
 const RETRY_MS_MAX = 60_000;
-/** The failures of an update that become a `push` event. */
+/** The error codes of failed updates that are reported as a `push` event. */
 const REPORTED_CODES = ["network-unavailable", "unauthenticated", "credential-failed", "resource-exhausted"] as const;
 
 const OFF: PushStateEvent = { kind: "push", state: "off", code: null, detail: null };
 
-/** Some stored topics in their order, and the last of them if more follow. */
+/** A page of stored topics in key order. If more follow, `next` is the last topic of the page. */
 interface Page {
   readonly topics: readonly (ReadSoFar & { readonly topic: string; readonly key: string })[];
   readonly next: string | null;
 }
 
 export class PushReconciler {
-  /** Resolves when the stored state has been reported. Never rejects. */
+  /** Resolves once the stored push state has been loaded and reported. Never rejects. */
   readonly loaded: Promise<unknown>;
-  /** The agent's registration for push at the backend: its target and its topics. */
+  /** The agent's push registration at the backend: its target and its topics. */
   readonly #recipient: Promise<Recipient>;
   readonly #handle: Handle;
   readonly #rows: PushRows;
   /**
-   * True in a Durable Object, whose *lazy* engine lists only the topics that it has loaded. So only `renew` can tell that a subscription is
-   * not needed.
+   * Whether the engine loads conversations on demand, as in a Durable Object. Such an engine lists only the topics that
+   * it has loaded, so only `renew` can tell that a subscription is no longer needed.
    */
   readonly #isLazy: boolean;
-  /** Only a lazy engine has one. Any other lists all its topics, the most important first. */
+  /**
+   * Evicts subscriptions at the deployment's limit. Only needed for an engine that loads conversations on demand; other
+   * engines list all their topics in order of importance.
+   */
   readonly #eviction: SubscriptionEviction | undefined;
   readonly #connection: Connection;
   readonly #events: EventHub;
   readonly #closed = new AbortController();
-  /** Aborts when the topics may have changed. `undefined` until `#run` runs. */
+  /** Aborted to wake the loop when the topics may have changed. `undefined` until `#run` has started. */
   #changed: AbortController | undefined;
-  /** Settles when the recipient is free for the next action. */
+  /** The tail of the queue of updates, which settles when the recipient is free for the next one. */
   #free: Promise<unknown>;
   #reported = OFF;
 
@@ -87,7 +93,7 @@ export class PushReconciler {
       if (stored !== undefined) void this.#run();
       return recipient;
     });
-    // A row that cannot be read fails the calls for push, and nothing else.
+    // If the stored push settings cannot be read, only push calls fail and the rest of the endpoint keeps working.
     this.loaded = this.#free = this.#recipient.catch(events.log.onFailure("reading the push settings"));
     events.topicsChanged = () => this.#changed?.abort();
     void events.ended.promise.then(() => {
@@ -96,7 +102,7 @@ export class PushReconciler {
     });
   }
 
-  /** Returns the key that a browser's subscription must be bound to. */
+  /** Returns the deployment's Web Push public key, to which a browser's subscription must be bound. */
   async serverKey(): Promise<Uint8Array> {
     return this.#call(GET_KEY, {}).catch((thrown: unknown) => Promise.reject(pushError(thrown)));
   }
@@ -107,7 +113,10 @@ export class PushReconciler {
     return { target, isGone: problem?.code === "target-gone" };
   }
 
-  /** Enables pushes to `target`, or disables them. After a failure that may pass, the background goes on trying. */
+  /**
+   * Enables pushes to `target`, or disables them if it is `null`. After a transient failure, the update is retried in
+   * the background.
+   */
   async choose(target: Target | null): Promise<void> {
     try {
       const problem = await this.#update((recipient) =>
@@ -120,7 +129,10 @@ export class PushReconciler {
     }
   }
 
-  /** Call it before the endpoint leaves. Resolves when the subscriptions are current or an attempt has failed: with `false` if push was never used. */
+  /**
+   * Brings the push subscriptions up to date, and should be called before the endpoint shuts down. Resolves with `true`
+   * once they are current or an attempt has failed, or with `false` if push has never been used.
+   */
   async flush(): Promise<boolean> {
     await this.loaded;
     if (this.#changed === undefined) return false;
@@ -128,29 +140,35 @@ export class PushReconciler {
     return true;
   }
 
-  /** See `Recipient.round`. An update comes first, because it is what notices that the backend was restored. */
+  /**
+   * Returns the subscriptions' generation counter; see `Recipient.round`. Runs an update first, because that is what
+   * detects a restore of the backend.
+   */
   async round(): Promise<number> {
     await this.flush();
     return (await this.#recipient).round;
   }
 
   /**
-   * One page of a *sweep*, a Durable Object's periodic check of all its topics; see `../sweep.ts`.
+   * Reconciles the subscriptions for one page of a *sweep*, a Durable Object's periodic check of all its topics; see
+   * `../sweep.ts`.
    *
-   * Makes the subscriptions between the topic `after` and the end of a page match that page, and returns it. No other update runs
-   * meanwhile, so a topic that is newer than the page cannot lose its subscription.
+   * Reads a page, makes the subscriptions between the topic `after` and the end of the page match it, and returns the
+   * page. No other update runs in the meantime, so a topic created after the page was read cannot lose its
+   * subscription.
    */
   async renew<Read extends Page>(after: string, readPage: () => Promise<Read>): Promise<Read> {
     let page: Read | undefined;
     await this.#update(undefined, async () => {
       page = await readPage();
-      // At the deployment's limit, the end of the list gets no subscriptions.
+      // List the most recently used topics first, because at the deployment's limit the end of the list gets no
+      // subscriptions.
       const listed = newestFirst(page.topics).map(({ topic, key }): TopicWithKey => [topic, key]);
       const last = page.next ?? undefined;
       const covers = (topic: string): boolean => topic > after && topic <= (last ?? topic);
       return { listed, covers, stored: await this.#rows.between(after, last) };
     });
-    // A deployment that refuses the webhook can still be swept.
+    // The update does not read the page if the deployment has rejected the webhook, but the sweep must still proceed.
     return page ?? readPage();
   }
 
@@ -177,7 +195,10 @@ export class PushReconciler {
       this.#connection.log.failed("updating push subscriptions", fromCore(thrown));
   }
 
-  /** Runs `change` and an update, after all earlier ones. The update sees the engine's topics, and `more`. */
+  /**
+   * Queues an update behind all earlier ones, running `change` just before it. The update considers the engine's topics
+   * plus any that `more` lists.
+   */
   #update(
     change?: (recipient: Recipient) => Promise<void>,
     more?: () => Promise<TopicListing>,
@@ -204,7 +225,8 @@ export class PushReconciler {
         problem = recipient.problem;
       }
       if (problem && own.length === 0 && recipient.target) own = await this.#listed(recipient.target);
-      // A topic that cannot have a subscription is left to the sweep. Otherwise its conversation would never be evicted.
+      // Report every topic as subscribed, even those that could not be, or their conversations would never be evicted
+      // from memory. The periodic sweep covers those topics instead.
       if (this.#isLazy) await this.#handle.subscribed(own.map(([topic]) => topic));
       this.#report(recipient.isEnabled, problem);
       return problem;
@@ -215,7 +237,7 @@ export class PushReconciler {
 
   #send(recipient: Recipient, readListing: ReadListing): Promise<ConclaveError | undefined> {
     return recipient.update(readListing).catch((thrown: unknown) => {
-      // A failure of the store has an event of its own.
+      // Store failures are not reported here, because they have an event of their own.
       if (hasCode(thrown, ...REPORTED_CODES)) this.#report(true, thrown);
       throw thrown;
     });

@@ -1,7 +1,7 @@
 /**
- * No call lists the push subscriptions that the backend has, so an agent must remember them across restarts. This stores the rows of
- * `recipient.ts`: one for the target, and one for each topic with the *round* (a generation counter) in which it was subscribed to. They
- * are in the agent's store, so they move and are deleted with it.
+ * Persists the push state of `recipient.ts`, which an agent must remember across restarts because the backend has no
+ * call for listing subscriptions. There is one row for the target, and one per topic with the *round* (a generation
+ * counter) in which it was subscribed to. The rows live in the agent's store, so they are moved and deleted with it.
  */
 import { rowText } from "../value_rows.js";
 import type { Shortage } from "../../rules/object/subscriptions.js";
@@ -11,14 +11,14 @@ import { readRows } from "../../hosts/rows.js";
 import type { Dependencies } from "./recipient.js";
 import type { Rounds } from "./rules/topic_listing.js";
 
-/** See `src/store/mod.rs`. */
+/** The table that holds the store's own named values; see `src/store/mod.rs`. */
 const TABLE = "local";
 const RECIPIENT = ["push"];
 const SHORTAGE = ["push-shortage"];
 const SCOPE = "push-topic";
 const PAGE_ROWS = 1_000;
 
-/** It sorts after every text in base64url. */
+/** A string that sorts after every base64url string. */
 const AFTER_ALL = "~";
 
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -32,7 +32,7 @@ export class PushRows {
     this.#database = database;
   }
 
-  /** `undefined` if push was never enabled. */
+  /** Returns the recipient's stored row as JSON, or `undefined` if push has never been enabled. */
   async recipient(): Promise<string | undefined> {
     const [row] = await readRows(this.#database, rowAt(TABLE, RECIPIENT));
     return row && rowText(row);
@@ -54,7 +54,7 @@ export class PushRows {
     return roundsOf(rows);
   };
 
-  /** The last warning to the app that the deployment's limit left some topics without a subscription. */
+  /** Returns the last warning given to the app that the deployment's limit left some topics without a subscription. */
   async reportedShortage(): Promise<Shortage | undefined> {
     const [row] = await readRows(this.#database, rowAt(TABLE, SHORTAGE));
     return row && JSON.parse(rowText(row));
@@ -64,7 +64,7 @@ export class PushRows {
     return this.#database.transact(true, [TABLE], [], () => [[TABLE, SHORTAGE, bytesOf(JSON.stringify(shortage))]]);
   }
 
-  /** At most `count` subscriptions after a topic. After the last one, it goes on with the first. */
+  /** Returns up to `count` stored subscriptions that follow `topic` in key order, wrapping around at the end. */
   async following(topic: string, count: number): Promise<Rounds> {
     const read = (after: string, end: string, limit: number) =>
       readRows(this.#database, rowsAfter(TABLE, [SCOPE, after], limit, [SCOPE, end]));
@@ -72,7 +72,10 @@ export class PushRows {
     return roundsOf(rows.length < count ? [...rows, ...(await read("", topic, count - rows.length))] : rows);
   }
 
-  /** The subscriptions after one topic, up to and including another. By default all. */
+  /**
+   * Returns the stored subscriptions from the topic `after` (exclusive) to `last` (inclusive). By default, returns all
+   * of them.
+   */
   async between(after = "", last = AFTER_ALL): Promise<Rounds> {
     const rows: TableRow[] = [];
     for (;;) {

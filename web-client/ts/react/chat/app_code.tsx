@@ -1,4 +1,7 @@
-/** A fault in an app's props must not remove the app. These hooks and this boundary log a warning, and let the default stand. */
+/**
+ * Hooks and an error boundary that contain faults in the props that an app passes to the chat. Instead of letting React
+ * unmount the whole app, they log a warning and fall back to the default.
+ */
 import { Component, type ReactNode, useCallback } from "react";
 import type { Log } from "../../rules/log/log.js";
 import { useReadable } from "../provider.js";
@@ -6,10 +9,16 @@ import { asText, callApp, type OnInvalid, reasonOf } from "./rules/app_calls.js"
 
 type Prop = "renderData" | "renderText" | "renderDetails" | "renderAfter" | "describeData" | "titleOf";
 
-/** The values that each log was warned of. A fault comes again at every render, and must not fill the log. */
+/**
+ * The names of the invalid values already reported to each log. A fault recurs on every render, and would otherwise
+ * flood the log.
+ */
 const warned = /* @__PURE__ */ new WeakMap<Log, Set<string>>();
 
-/** There is no log until the endpoint opens. The function then changes, so its users find the same faults again. */
+/**
+ * Returns a callback that logs one warning per invalid value from the app. The callback does nothing until the endpoint
+ * opens and provides a log. Its identity then changes, so dependent hooks rerun and report the same faults again.
+ */
 export function useOnInvalid(): OnInvalid {
   const log = useReadable()?.log;
   return useCallback(
@@ -22,7 +31,7 @@ export function useOnInvalid(): OnInvalid {
   );
 }
 
-/** Wraps a callback, so that it returns `undefined` in place of throwing. */
+/** Wraps an app's callback so that it logs a warning and returns `undefined` instead of throwing. */
 export function useGuarded<Args extends unknown[], Result>(
   prop: Prop,
   callback: ((...args: Args) => Result) | undefined,
@@ -34,7 +43,10 @@ export function useGuarded<Args extends unknown[], Result>(
   );
 }
 
-/** For a callback that returns words. */
+/**
+ * Like `useGuarded`, but for a callback that returns text. Any result other than a non-empty string becomes
+ * `undefined`.
+ */
 export function useGuardedText<Args extends unknown[]>(
   prop: Prop,
   callback: ((...args: Args) => unknown) | undefined,
@@ -45,7 +57,7 @@ export function useGuardedText<Args extends unknown[]>(
 
 interface GuardedProps {
   readonly prop: Prop;
-  /** After a failure, the children get another try when this changes. */
+  /** A value whose change resets the error boundary, so that children that threw are rendered again. */
   readonly resetKey: unknown;
   readonly fallback?: ReactNode;
   readonly children: ReactNode;
@@ -76,7 +88,10 @@ class ErrorBoundary extends Component<GuardedProps & { readonly onInvalid: OnInv
   }
 }
 
-/** Surrounds what a callback has returned: its components run later, and can throw too. */
+/**
+ * An error boundary for the elements returned by an app's callback. Their components render after the callback has
+ * returned, and can throw too.
+ */
 export function Guarded(props: GuardedProps): ReactNode {
   return <ErrorBoundary {...props} onInvalid={useOnInvalid()} />;
 }

@@ -1,6 +1,7 @@
 /**
- * A chat that can become evidence must show all that a post says, and sign only what its user has seen. Each app would get that wrong in
- * its own way. So `<Chat>` shows a conversation for the app. This file arranges its parts.
+ * The `<Chat>` component, which assembles the header, timeline, banners and composer. A chat that can become evidence
+ * must show everything in a post, and sign only for what its user has seen. That is easy to get wrong, so the library
+ * renders the conversation instead of leaving it to each app.
  */
 import { type ReactNode, type Ref, useId } from "react";
 import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
@@ -28,37 +29,50 @@ import { useSendUntilDrawn } from "./composer/use_send_until_drawn.js";
 
 /** The props of {@link Chat}. */
 export interface ChatProps extends ChatAppearance {
-  /** `agent:NAME`, or the `group:` that {@link app!addressWith addressWith} returns. Without one, the chat asks to choose a conversation. */
+  /**
+   * The conversation to show: `agent:NAME`, or the `group:` address that {@link app!addressWith addressWith} returns.
+   * Without an address, the chat prompts the user to choose a conversation.
+   */
   readonly address: Address | null | undefined;
   /**
-   * Lets the chat offer a new conversation when a member has moved to another device, or has retired hers. It gets that conversation's
-   * address: pass it back as `address`. All other members keep their devices.
+   * Enables the offer to start a new conversation when a member has moved to another device or has retired their
+   * device. Called with the new conversation's address, which you should pass back as `address`. All other members keep
+   * their devices.
    */
   readonly onSelect?: ((address: GroupAddress) => void) | undefined;
-  /** Stands above the members' names. It is neither sent nor signed, and no export has it. */
+  /** A title to show above the members' names. It is not sent, signed or included in exports. */
   readonly title?: string | undefined;
-  /** Shows the conversation as ended: its posts and its export stay, and the message field goes. It tells no other member. */
+  /**
+   * Whether to show the conversation as ended. The posts and the export remain available, but the message field is
+   * hidden. Other members are not notified.
+   */
   readonly isEnded?: boolean | undefined;
-  /** Focuses the message field when a conversation opens, except on a touch screen. */
+  /** Whether to focus the message field when a conversation opens. Ignored on touch screens. */
   readonly autoFocus?: boolean | undefined;
-  /** The page that checks a file, on this origin, such as `/conclave/verify/`. An export then links to it. */
+  /**
+   * The URL of the page that verifies exported files, such as `/conclave/verify/`. It must be on this origin. If set,
+   * the export panel links to it.
+   */
   readonly verifyUrl?: string | undefined;
-  /** Your own buttons, at the end of the header. */
+  /** Your own buttons, shown at the end of the header. */
   readonly children?: ReactNode;
-  /** Stands between the posts and the message field. */
+  /** Content to show between the posts and the message field. */
   readonly footer?: ReactNode;
   /**
-   * Draws a data part as your own card. If it returns nothing or throws, the chat shows the JSON. It gets only the first 12 parts of a
-   * post, and none of a post that has the mark `disguise`. To use hooks, return a component.
+   * Renders a post's data part as a custom card. If it returns nothing or throws, the chat shows the JSON instead. It
+   * is called only for the first 12 parts of a post, and never for a post with the `disguise` mark (misleading content,
+   * such as hidden characters). To use hooks, return a component.
    */
   readonly renderData?: ((card: DataCard) => ReactNode) | undefined;
   /**
-   * Draws a text part your own way, for example as Markdown. If it returns nothing or throws, the chat shows the plain
-   * text. The post keeps its marks, and "Signed text" below your version opens the plain text. Like `renderData`, it gets
-   * only the first 12 parts of a post, and none of a post that has the mark `disguise`.
+   * Renders a post's text part with custom formatting, such as Markdown. If it returns nothing or throws, the chat
+   * shows the plain text instead. The post keeps its marks, and a "Signed text" toggle below your version reveals the
+   * plain text. Like `renderData`, it is called only for the first 12 parts of a post, and never for a post with the
+   * `disguise` mark.
    *
-   * This package includes no Markdown parser, because Markdown can hide words that the author signed: `[a]: # (Plus 500 a
-   * month.)` renders as nothing. **Format only the text of authors that you trust,** such as your own agent.
+   * This package includes no Markdown parser, because Markdown can hide words that the author signed:
+   * `[a]: # (Plus 500 a month.)` renders as nothing. **Format only the text of authors that you trust,** such as your
+   * own agent.
    *
    * @example
    * ```tsx
@@ -66,19 +80,25 @@ export interface ChatProps extends ChatAppearance {
    * ```
    */
   readonly renderText?: ((text: PostText) => ReactNode) | undefined;
-  /** Words a data part in a quotation, in an unsent reply, and in the name that a screen reader says for a post. */
+  /**
+   * Returns a short description of a post's data part, for use in quotations, unsent replies and the post's screen
+   * reader label.
+   */
   readonly describeData?: DescribeData | undefined;
-  /** Returns what stands below a post whose line of signatures the person has opened. */
+  /** Renders extra content below a post when the user expands the post's signature details. */
   readonly renderDetails?: ((row: Row) => ReactNode) | undefined;
-  /** Returns a remark that follows a post, such as "The parcel was sent". It is no part of the history or the export. */
+  /**
+   * Renders a remark after a post, such as "The parcel was sent". The remark is not part of the history or the export.
+   */
   readonly renderAfter?: ((row: Row) => ReactNode) | undefined;
 }
 
 /**
- * Shows one conversation, and lets the person write in it. It needs a {@link ConclaveProvider} above it, and brings its own styles.
+ * Shows one conversation and lets the user write in it. It must be inside a {@link ConclaveProvider}, and includes its
+ * own styles.
  *
- * It fills its parent's height, or else takes about 32rem. It marks a post as read when that has been on the screen. A draft and an
- * upload go on while the person looks at another conversation.
+ * It fills its parent's height, or is about 32rem tall if the parent sets none. A post is marked as read once it has
+ * been on screen. Drafts are kept and uploads continue while the user views another conversation.
  *
  * @example
  * ```tsx
@@ -99,7 +119,7 @@ export function Chat(props: ChatProps): ReactNode {
           {children}
         </div>
       ) : (
-        // With this key, nothing passes from one conversation to the next.
+        // The key remounts the component, so no state carries over from one conversation to the next.
         <Conversation
           key={`${own} ${address}`}
           {...props}
@@ -133,7 +153,7 @@ function Conversation(props: ConversationProps): ReactNode {
   const send = useSendUntilDrawn(reading.send, view.rows);
   const facts = useChatFacts(address, own, { view, isEndedByApp, isLoadingUnread, missed });
   const notices = noticesOf(facts);
-  // A card and the message field send in the same way.
+  // App cards and the message field share these props for sending.
   const sender = { address, writing: writingOf(facts), getShown, send };
   const keepFocus = (): void => scroller?.focus();
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));

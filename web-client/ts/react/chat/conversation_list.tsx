@@ -1,4 +1,7 @@
-/** `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of unread posts. */
+/**
+ * `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of
+ * unread posts.
+ */
 import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
 import { describedExcerpt } from "../../rules/display/app_data.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
@@ -19,28 +22,37 @@ import { Alert, Button } from "./task.js";
 import { useDraft } from "./composer/use_draft.js";
 import { usePresenter } from "./use_presenter.js";
 
-/** Strangers choose how many conversations there are, so the list grows only on request. */
+/**
+ * The number of conversations shown initially and added by each "Show more". The list grows only on request, because
+ * strangers can create any number of conversations.
+ */
 const LINES_PER_PAGE = 25;
 
 /** The props of {@link ConversationList}. */
 export interface ConversationListProps extends ChatAppearance {
   /** The conversation to highlight. */
   readonly selected?: Address | null | undefined;
-  /** Gets the address in the form that is the same for all members. Pass it to {@link Chat}. */
+  /**
+   * Called when the user selects a conversation, with the form of its address that all members share. Pass that address
+   * to {@link Chat}.
+   */
   readonly onSelect: (address: GroupAddress) => void;
-  /** Returns what stands above the members' names in a line. It is neither sent nor signed. */
+  /** Returns a title to show above the members' names in a conversation's list item. It is neither sent nor signed. */
   readonly titleOf?: ((conversation: ConversationSummary) => string | undefined) | undefined;
-  /** Words a data part of a line's last post. */
+  /** Returns a short description of a data part, for the preview of a conversation's last post. */
   readonly describeData?: DescribeData | undefined;
 }
 
-/** The app's callbacks for a line, once they cannot throw. */
+/** The app's callbacks for a list item, wrapped so that they cannot throw. */
 interface LineWording {
   readonly titleOf: (conversation: ConversationSummary) => string | undefined;
   readonly describeData: DescribeData;
 }
 
-/** A narrow line cuts the name before its ending. Otherwise "offer.pdf….exe" could pass for a document. */
+/**
+ * Renders a file name so that truncation shortens the stem and keeps the extension visible. Otherwise "offer.pdf….exe"
+ * could pass for a document.
+ */
 function FileName({ name }: { readonly name: string }): ReactNode {
   const [stem, ending] = name.split(/(?=\.[^.]*$)/);
   return (
@@ -87,11 +99,11 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
 }: LineItemProps): ReactNode {
   const { address, sharedAddress, members, last, unread } = summary;
   const { words } = show;
-  // An upload can fail while the person looks at another conversation.
+  // An upload can fail while the user is viewing another conversation.
   const [{ hasFailed }] = useDraft(address);
   const needsYou = useIsOverdue(summary.postNeedingYou);
   const status = lineStatusOf(summary, { hasFailed, isEarlier, needsYou });
-  // A line has no room to say that a date is only its author's word.
+  // Omit a time that is only the author's claim, because a list item has no space to label it as such.
   const time = last && timesOf(last).time;
   const title = titleOf(summary);
   return (
@@ -146,7 +158,7 @@ function Section({
   show,
 }: SectionProps): ReactNode {
   function showMore(): void {
-    // The pressed button will go.
+    // The pressed button may disappear, so move the focus to the last item.
     listRef.current?.querySelector<HTMLElement>("li:last-child > button")?.focus();
     setLimit(limit + LINES_PER_PAGE);
   }
@@ -173,8 +185,8 @@ function Section({
 }
 
 /**
- * Lists this device's conversations, the newest first, and below them those from strangers. It needs a {@link ConclaveProvider} above it, and
- * brings its own styles. A conversation is listed from its first post on.
+ * Lists this device's conversations, newest first, followed by those started by strangers. A conversation appears once
+ * it has its first post. The list must be inside a {@link ConclaveProvider}, and includes its own styles.
  *
  * @example
  * ```tsx
@@ -203,14 +215,15 @@ export function ConversationList(props: ConversationListProps): ReactNode {
     <div ref={withStyles} className={`conclave-conversations ${className}`}>
       {error && <Alert text={words.error(error)} />}
       {isEmpty && <p className="conclave-hint">{isLoading ? words.loading : words.noConversations}</p>}
-      {/* The invitations may be out of sight. However many there are, they take only this much room above the known lines. */}
+      {/* Invitations come last and may be scrolled out of view. However many there are, they take up only this one
+          button above the known conversations. */}
       {hasBoth && invitations > 0 && <Button label={words.invitations(invitations)} onPress={goToStrangers} />}
       <Section {...shared} lines={known} listRef={knownList} label={words.conversations} />
       {hasBoth && <p className="conclave-hint">{words.fromStrangers}</p>}
       {strangers.length > 0 && (
         <Section {...shared} lines={strangers} listRef={strangersList} label={words.fromStrangers} />
       )}
-      {/* A blocked person's posts may be evidence, so they stay within reach. */}
+      {/* A blocked member's posts may be evidence, so they remain accessible. */}
       {blocked.length > 0 && (
         <details>
           <summary className="conclave-hint">{words.blockedMembers}</summary>

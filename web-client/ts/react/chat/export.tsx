@@ -1,4 +1,7 @@
-/** Makes a chat's export, and shows the panel that offers the file and says what it lacks. */
+/**
+ * Exports a conversation, and renders the panel that offers the file and warns about missing confirmations or a missing
+ * timestamp.
+ */
 import { type ReactNode, useEffect, useState } from "react";
 import type { Party } from "../../rules/types.js";
 import { safeFileName } from "../../rules/content/file_name.js";
@@ -26,7 +29,7 @@ interface ExportState {
   readonly failure: string | undefined;
   readonly canStart: boolean;
   readonly start: () => void;
-  /** Cancels the export, or drops its file. */
+  /** Cancels a running export, or discards the finished file. */
   readonly close: () => void;
 }
 
@@ -56,7 +59,7 @@ export function useExport(view: ConversationSnapshot & ConversationActions, show
 
 interface ExportPanelProps {
   readonly state: ExportState;
-  /** The file is named after these. */
+  /** The other members, whose names make up the file name. */
   readonly others: readonly Party[];
   readonly verifyUrl: string | undefined;
   readonly onClose: () => void;
@@ -78,7 +81,7 @@ export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportP
   if (file === undefined) return <Alert text={failure} />;
 
   const { href, unconfirmed, hasTimestamp, fingerprint } = file;
-  // A member chooses her name, and must not push the extension out of it.
+  // Members choose their own names, so truncate them, or a long name could push the extension off the file name.
   const download = `${safeFileName(show.names(others).slice(0, NAME_LENGTH_MAX))}.jsonl`;
   return (
     <>
@@ -88,7 +91,7 @@ export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportP
       <p>
         {words.fingerprint} <code translate="no">{fingerprint}</code>
       </p>
-      {/* Links, because a browser blocks a window that opens long after the click. */}
+      {/* These are links, because browsers block a window that is opened long after the click. */}
       <div className="conclave-buttons">
         <a className="conclave-action conclave-primary" href={href} download={download}>
           {words.save}

@@ -1,4 +1,7 @@
-/** The top of a chat: who reads it, the buttons that act on the whole conversation, and their results. */
+/**
+ * The chat's header: the members' names, the buttons that act on the whole conversation, and the results of those
+ * actions.
+ */
 import type { ReactNode } from "react";
 import { isOwn, partiesOf } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
@@ -15,7 +18,7 @@ interface HeaderProps {
   readonly titleId: string;
   readonly canBlock: boolean;
   readonly verifyUrl: string | undefined;
-  /** Takes the keyboard's focus from a button that is about to go. */
+  /** Moves the keyboard focus away from a button that is about to disappear. */
   readonly keepFocus: () => void;
   /** The app's own buttons. */
   readonly children: ReactNode;

@@ -1,4 +1,4 @@
-/** The icons of the chat's buttons. Each is a stroked path in a box of 24 by 24. */
+/** The icons for the chat's buttons. Each is a stroked path in a 24 by 24 view box. */
 import type { ReactNode } from "react";
 
 const PATHS = {

@@ -1,4 +1,4 @@
-/** Shows users and agents, by their names or as coloured initials. */
+/** Renders users and agents, either by name or as coloured initials. */
 import type { ReactNode } from "react";
 import { isAgent, isUser } from "../../rules/addresses.js";
 import { markHidden } from "../../rules/content/hidden.js";
@@ -8,7 +8,7 @@ import type { Presenter } from "./presenter.js";
 /** The number of `data-colour` values in `styles.ts`. */
 const COLOURS = 4;
 
-/** A line has little room, and a person matters more than a witness. */
+/** Orders users before agents, because space is limited and a person matters more than a witness. */
 const usersFirst = (parties: readonly Party[]): Party[] => [...parties.filter(isUser), ...parties.filter(isAgent)];
 
 interface PartiesProps {
@@ -16,12 +16,14 @@ interface PartiesProps {
   readonly show: Presenter;
 }
 
-/** Each name and each tag has an element of its own, so that no name can imitate two names, or a tag. */
+/**
+ * Renders a list of names. Each name and tag has its own element, so that a name cannot pose as two names or as a tag.
+ */
 export function Names({ parties, show }: PartiesProps): ReactNode {
   return (
     <span className="conclave-names">
       {usersFirst(parties).map((party) => {
-        // A group has its tags beside its posts.
+        // In a group, tags are shown beside the posts instead.
         const tag = parties.length === 1 ? show.words.tag(party) : undefined;
         return (
           <span key={party}>
@@ -35,20 +37,26 @@ export function Names({ parties, show }: PartiesProps): ReactNode {
   );
 }
 
-/** The app's title of a conversation. It often has a user's words, and could imitate a name. So always draw `Names` beside it. */
+/**
+ * Renders the app's title for a conversation. A title often contains user input and could imitate a name, so always
+ * render `Names` beside it.
+ */
 export function Title({ text }: { readonly text: string }): ReactNode {
   return <bdi className="conclave-title">{markHidden(text)}</bdi>;
 }
 
 interface AvatarProps {
-  /** Chooses the colour. */
+  /** The name from which the avatar's colour is derived. */
   readonly name: string;
-  /** Gives the initial. By default the name. */
+  /** The text whose first character is shown. Defaults to `name`. */
   readonly label?: string;
   readonly isMissing?: boolean;
 }
 
-/** It is decoration: the name is always given as text too. */
+/**
+ * Renders an initial in a coloured circle. It is hidden from screen readers, because the name is always available as
+ * text too.
+ */
 export function Avatar({ name, label = name, isMissing }: AvatarProps): ReactNode {
   const colour = Array.from(name).reduce((hash, letter) => (31 * hash + letter.charCodeAt(0)) % COLOURS, 0);
   const [initial] = label;

@@ -1,4 +1,4 @@
-/** Draws what `rules/notices.ts` has decided to tell the person, each with the buttons that answer it. */
+/** Renders the banners that `rules/notices.ts` selects, each with its action buttons. */
 import type { ReactNode } from "react";
 import type { ConversationActions } from "../../conversations/types.js";
 import { useConnection } from "../provider.js";
@@ -7,7 +7,7 @@ import type { Notice } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
 import type { ReadProgressState } from "./timeline/use_read_progress.js";
 
-/** Returns a notice's text, without the request to come back. */
+/** Returns a banner's text, excluding the `comeBack` sentence that asks the user to bring this device online again. */
 function textOf(notice: Notice, show: Presenter): string | undefined {
   const { words } = show;
   switch (notice.kind) {
@@ -36,14 +36,17 @@ function textOf(notice: Notice, show: Presenter): string | undefined {
   }
 }
 
-/** `comeBack` turns into `awaited` after a few seconds. They share an element, so that screen readers announce only the added sentence. */
+/**
+ * Returns a banner's React key. `comeBack` turns into `awaited` after a few seconds, so the two share an element and
+ * screen readers announce only the added sentence.
+ */
 function keyOf(notice: Notice): string {
   if (notice.kind === "newDevice") return notice.device;
   return notice.kind === "comeBack" ? "awaited" : notice.kind;
 }
 
 interface NoticeActions extends ConversationActions, Pick<ReadProgressState, "goToMissed" | "dismissMissed"> {
-  /** `undefined` if the chat cannot lead to a new conversation. */
+  /** Switches to a new conversation with the members' current devices. `undefined` if the chat cannot offer one. */
   readonly beginAgain: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
 
@@ -84,7 +87,10 @@ function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { 
 interface NoticesProps {
   readonly notices: readonly Notice[];
   readonly actions: NoticeActions;
-  /** The pressed button will go, so the keyboard's focus must move. */
+  /**
+   * Called when a banner's button is pressed. The button is about to disappear, so the handler must move the keyboard
+   * focus.
+   */
   readonly onChoose: () => void;
   readonly show: Presenter;
 }
@@ -92,7 +98,7 @@ interface NoticesProps {
 export function Notices({ notices, actions, onChoose, show }: NoticesProps): ReactNode {
   const { retry } = useConnection();
   const { isBusy, failure, run } = useTask(show);
-  // It stays on the page while it is empty, so that screen readers announce its next text.
+  // The live region stays mounted even when empty, so that screen readers announce the next banner.
   return (
     <div className="conclave-notices" aria-live="polite">
       {notices.map((notice) => {

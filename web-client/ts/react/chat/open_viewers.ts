@@ -1,6 +1,6 @@
 /**
- * Records which enlarged pictures are open. One fills the window, so it covers every chat on the page, including those in other shadow
- * roots, which no selector would reach.
+ * Tracks which picture viewers are open. A viewer fills the window, so it covers every chat on the page, including
+ * chats in other shadow roots, from which no selector could find it.
  */
 
 const open = /* @__PURE__ */ new Set<Element>();
@@ -12,12 +12,12 @@ export function viewerOpened(dialog: Element): void {
   open.add(dialog);
 }
 
-/** Does nothing if `dialog` is already recorded as closed. */
+/** Records a viewer as closed and notifies the listeners. Does nothing if `dialog` is already recorded as closed. */
 export function viewerClosed(dialog: Element): void {
   if (open.delete(dialog)) for (const listener of listeners) listener();
 }
 
-/** Calls `listener` whenever a viewer uncovers the page. Returns the function that unsubscribes it. */
+/** Calls `listener` whenever a picture viewer closes. Returns a function that unsubscribes it. */
 export function onViewerClosed(listener: () => void): () => void {
   listeners.add(listener);
   return () => listeners.delete(listener);

@@ -1,4 +1,4 @@
-/** All parts of a chat must write a name, a time or a size in the same way, and in the app's language. This file does that for them. */
+/** Formats names, times and sizes, so that every part of the chat shows them consistently and in the app's language. */
 import { isTime } from "../../rules/content/fields.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Party } from "../../rules/types.js";
@@ -9,15 +9,24 @@ import { CHAT_WORDS, type ChatWords } from "./words.js";
 
 /** The props that {@link Chat} and {@link ConversationList} share. */
 export interface ChatAppearance {
-  /** Replaces any of the English words, and gives users their names. A word that throws or gives no text is logged, and its default is shown. */
+  /**
+   * Overrides any of the default English strings, including how users' names are displayed. If an entry throws or does
+   * not produce a string, a warning is logged and the default is used.
+   */
   readonly words?: Partial<ChatWords> | undefined;
-  /** The language tag for times, sizes and lists, such as `de-CH`. By default, and in place of an invalid one, the browser's. */
+  /**
+   * The language tag used to format times, sizes and lists, such as `de-CH`. If it is missing or invalid, the browser's
+   * locale is used.
+   */
   readonly locale?: string | undefined;
-  /** Is added to the class of the outer element. */
+  /** A class name to add to the outer element. */
   readonly className?: string | undefined;
 }
 
-/** A group can have 32 members, and a drop thousands of files. A line has room for a few. */
+/**
+ * The longest list of names that is shown in full. A group can have 32 members and a drop can contain thousands of
+ * files, but only a few fit on a line.
+ */
 const NAMES_MAX = 3;
 
 const DATE_PARTS = {
@@ -41,7 +50,7 @@ export class Presenter {
   readonly #onInvalid: OnInvalid;
   readonly #lists: Intl.ListFormat;
   readonly #today: Date;
-  /** A formatter is slow to make, and `toLocaleString` would make one for each call. */
+  /** Cached date formatters. They are slow to construct, and `toLocaleString` would construct one on every call. */
   readonly #times: Partial<Record<keyof typeof DATE_PARTS, Intl.DateTimeFormat>> = {};
   readonly #sizes: Partial<Record<"kilobyte" | "megabyte", Intl.NumberFormat>> = {};
 
@@ -53,7 +62,10 @@ export class Presenter {
     this.#lists = new Intl.ListFormat(this.#locales);
   }
 
-  /** A user chooses her id, and often her name too. She must neither pose as "You" nor hide characters in it. */
+  /**
+   * Returns the display name of a user or agent. Users choose their own ids and often their names, so this reveals
+   * hidden characters and prevents anyone from posing as "You".
+   */
   name(party: Party): string {
     const name = this.words.party(party);
     return markHidden(name === this.words.you ? party : name);
@@ -67,7 +79,7 @@ export class Presenter {
     return this.list(parties.map((party) => this.name(party)));
   }
 
-  /** Like `list`, but ends a long list with a count. */
+  /** Formats items as a list, abbreviating a long one with a count, as in "Ann, Ben and 5 others". */
   shortList<Item>(items: readonly Item[], nameOf: (item: Item) => string): string {
     if (items.length <= NAMES_MAX) return this.list(items.map(nameOf));
     const named = items.slice(0, NAMES_MAX - 1).map(nameOf);
@@ -78,9 +90,9 @@ export class Presenter {
     return this.shortList(parties, (party) => this.name(party));
   }
 
-  /** Gives the day too, unless it is today. */
+  /** Formats a timestamp as a time of day, adding the date unless it is today. */
   time(ms: number): string {
-    // The backend chooses some times, and a formatter throws for one that is no date.
+    // Some timestamps come from the backend, and a formatter throws on one that is not a valid date.
     if (!isTime(ms)) {
       this.#onInvalid("time", "it is no date");
       return "?";
@@ -93,11 +105,11 @@ export class Presenter {
   }
 
   size(bytes: number): string {
-    // From here on, the kilobytes would be rounded to 1,000.
+    // At this size and above, the value would round to 1,000 kB.
     const isLarge = bytes >= 999_950;
     const format = { style: "unit", unit: isLarge ? "megabyte" : "kilobyte", maximumFractionDigits: 1 } as const;
     const sizes = (this.#sizes[format.unit] ??= new Intl.NumberFormat(this.#locales, format));
-    // A tiny file must not seem empty.
+    // Show at least 0.1 kB, so that a tiny file does not look empty.
     return sizes.format(Math.max(bytes / (isLarge ? 1e6 : 1e3), 0.1));
   }
 }

@@ -1,11 +1,12 @@
 /**
- * A chat must look right in an app that adds no CSS. These are its styles. Light and dark follow
- * the page's `color-scheme`.
+ * The chat's built-in styles, so that it looks right in an app that adds no CSS. The light and dark themes follow the
+ * page's `color-scheme`.
  */
 
 /**
- * An app sets `--conclave-NAME` on any ancestor. `--_NAME` is that value, or else the default. Each default is mixed with the text's
- * colour, so it is dark on a light page and light on a dark one. Our oldest browsers have no `light-dark()`.
+ * The theme variables. An app sets `--conclave-NAME` on any ancestor, and `--_NAME` resolves to that value or the
+ * default. Each default is mixed with the text colour, so it is dark on a light page and light on a dark one. The
+ * oldest supported browsers do not have `light-dark()`.
  */
 const COLOURS = `
 .conclave-chat, .conclave-conversations {
@@ -24,10 +25,12 @@ const COLOURS = `
 `;
 
 /**
- * The outer elements yield to any class of the app, and not to its reset. Tailwind's classes are in a cascade layer, and lose to every rule
- * outside one. So these rules join `components`, its layer between the reset and the utilities. A layer of our own would come last, and win.
+ * The styles of the outer elements, which an app's classes can override but its CSS reset cannot. Tailwind's classes
+ * are in a cascade layer and lose to every unlayered rule, so these rules join `components`, Tailwind's layer between
+ * the reset and the utilities. A layer of our own would come last and win.
  *
- * A reset outside a layer, such as `* { border: 0 }`, would then beat both. `revert-layer` hands those properties back to the layers.
+ * An unlayered reset, such as `* { border: 0 }`, would then override both, so `revert-layer` hands those properties
+ * back to the layers.
  */
 const OUTER = `
 @layer components {
@@ -129,7 +132,10 @@ const LIST = `
 .conclave-badge > span { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 `;
 
-/** In a low chat, the posts shrink first, then the attached files, then the notices. If the field still does not fit, the whole frame scrolls. */
+/**
+ * The chat's overall layout. When height is limited, the timeline shrinks first, then the attached files, then the
+ * banners. If the message field still does not fit, the whole frame scrolls.
+ */
 const FRAME = `
 .conclave-chat > * { --_inset: max(12px, 2.5%, 50% - 24rem); flex: auto; display: flex; flex-direction: column; height: 100%; overflow: hidden auto; }
 .conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; flex-basis: 12rem; padding: 1rem; color: var(--_quiet); }
@@ -359,7 +365,10 @@ const COMPOSER = `
 .conclave-chat .conclave-field > button:focus-visible { outline-offset: 1px; }
 `;
 
-/** With forced colours, as in the high contrast mode of Windows, a browser removes our backgrounds, but keeps a text's colour `Canvas`. */
+/**
+ * Overrides for forced colours, such as Windows high contrast mode. There the browser removes our backgrounds but
+ * leaves text coloured `Canvas` unchanged, which would make it invisible.
+ */
 const FORCED_COLOURS = `
 @media (forced-colors: active) {
   .conclave-chat, .conclave-conversations { --_on-accent: CanvasText; }
@@ -385,15 +394,15 @@ const CHAT_STYLES = /* @__PURE__ */ [
 const sheets = new WeakSet<CSSStyleSheet>();
 
 /**
- * The `ref` of a component's outer element. It adds the styles to that element's document or shadow root, once.
- * Unlike a `<style>` element, this works under any Content Security Policy.
+ * A `ref` callback for a component's outer element, which adds the chat's styles once to that element's document or
+ * shadow root. Unlike a `<style>` element, this works under any Content Security Policy.
  */
 export function withStyles(node: HTMLElement | null): void {
   if (node === null) return;
   const root = node.getRootNode() as Partial<DocumentOrShadowRoot>;
   const page = node.ownerDocument;
   const adopted = root.adoptedStyleSheets ?? (page.adoptedStyleSheets as CSSStyleSheet[] | undefined);
-  // The DOM of a test runner may have no style sheets.
+  // A test runner's DOM may not implement `adoptedStyleSheets`.
   if (adopted === undefined || adopted.some((sheet) => sheets.has(sheet))) return;
   const sheet = new (page.defaultView ?? window).CSSStyleSheet();
   sheet.replaceSync(CHAT_STYLES);

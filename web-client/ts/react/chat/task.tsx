@@ -1,16 +1,19 @@
-/** A click starts work that takes time and can fail, and the person must see both. These are the chat's buttons, and the state of such work. */
+/**
+ * The chat's buttons and alerts, and a hook that tracks the asynchronous work started by a click, so that the user sees
+ * both its progress and any failure.
+ */
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { Icon, type IconName } from "./icon.js";
 import type { Presenter } from "./presenter.js";
 
 interface ButtonProps {
   readonly label: string;
-  /** Drawn in place of the label, which becomes the tooltip. */
+  /** An icon to show instead of the label, which then becomes the tooltip. */
   readonly icon?: IconName | undefined;
   readonly onPress: () => void;
   readonly isPrimary?: boolean;
   readonly isDisabled?: boolean;
-  /** What the button acts on, such as a file's name. Screen readers say it after the label. */
+  /** What the button acts on, such as a file's name. Screen readers announce it after the label. */
   readonly subject?: string;
 }
 
@@ -19,12 +22,12 @@ export function Button({ label, icon, onPress, isPrimary, isDisabled, subject }:
     <button
       type="button"
       className={isPrimary ? "conclave-action conclave-primary" : "conclave-action"}
-      // With `disabled`, the button would lose the keyboard's focus.
+      // With `disabled`, the button would lose the keyboard focus.
       aria-disabled={isDisabled || undefined}
       aria-label={subject ? `${label} ${subject}` : icon && label}
       title={icon && label}
       data-icon={icon}
-      // The first click of a double click can put another button under the pointer.
+      // Ignore the second click of a double click, because the first can put a different button under the pointer.
       onClick={({ detail }) => !isDisabled && detail < 2 && onPress()}
     >
       {icon ? <Icon name={icon} /> : label}
@@ -44,9 +47,12 @@ export function Alert({ text }: { readonly text: string | undefined }): ReactNod
 
 export interface Task {
   readonly isBusy: boolean;
-  /** Explains why the last run has failed. */
+  /** The error message to show if the last run failed. */
   readonly failure: string | undefined;
-  /** Does nothing while it is busy. The signal aborts at `cancel`, and when the component goes. */
+  /**
+   * Starts `work`, unless the task is already running. The signal aborts when `cancel` is called or the component
+   * unmounts.
+   */
   run(work: (signal: AbortSignal) => Promise<unknown>): void;
   cancel(): void;
 }

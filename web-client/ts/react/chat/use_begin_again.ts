@@ -1,11 +1,17 @@
-/** A conversation cannot follow a person to another device. This hook finds the one that takes its place, for the app to show. */
+/**
+ * Finds the conversation that replaces this one when a member has changed devices, and passes it to the app to show. A
+ * conversation cannot follow a user to another device.
+ */
 import { addressWith } from "../../app/address_with.js";
 import { nextMembersOf } from "../../conversations/rules/moves.js";
 import type { ConversationMember } from "../../conversations/rules/types.js";
 import type { GroupAddress } from "../../rules/types.js";
 import { useEndpoint } from "../provider.js";
 
-/** Returns the action, or `undefined` if there is none to offer. */
+/**
+ * Returns an action that selects a new conversation with the members' current devices, or `undefined` if none can be
+ * offered.
+ */
 export function useBeginAgain(
   members: readonly ConversationMember[],
   onSelect: ((address: GroupAddress) => void) | undefined,

@@ -1,4 +1,7 @@
-/** `rules/notices.ts` decides what a chat says, and whether the person can write. This file collects its facts. Start at `useChatFacts`. */
+/**
+ * Collects the state from which `rules/notices.ts` decides which banners to show and whether the user can write. Start
+ * at `useChatFacts`.
+ */
 import { useEffect, useMemo } from "react";
 import type { Endpoint } from "../../endpoint/endpoint.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
@@ -13,7 +16,10 @@ import { useIsOverdue } from "./post/outcome.js";
 import { type ChatFacts, type Warnings, warningsOf } from "./rules/notices.js";
 import { useHasLasted } from "./use_has_lasted.js";
 
-/** After an absence, a view shows the newest posts first, and those above them mostly follow within a second. */
+/**
+ * How long a `loading` gap must last before the chat warns about it. After time offline, a view shows the newest posts
+ * first, and the earlier ones usually follow within a second.
+ */
 const GAP_DELAY_MS = 1_500;
 
 const NO_WARNINGS: Warnings & LoadState = {
@@ -44,12 +50,18 @@ function useWarnings(address: Address): Warnings {
   );
 }
 
-/** Returns the gap to warn of. The line among the posts shows at once. */
+/**
+ * Returns the gap to warn about in a banner, ignoring a `loading` gap until it has lasted a while. The divider in the
+ * timeline appears immediately regardless.
+ */
 export function useLastingGap({ gap }: Pick<ConversationSnapshot, "gap">): ConversationSnapshot["gap"] {
   return useHasLasted(gap, gap === "loading" ? GAP_DELAY_MS : 0) ? gap : undefined;
 }
 
-/** The person reads only that her link is wrong. But the fault may be the app's, so its developer gets advice. */
+/**
+ * Logs advice for the developer if the chat's address is invalid. The user is told only that the link is wrong, but the
+ * fault may be the app's.
+ */
 function useAddressAdvice({ error }: ConversationSnapshot): void {
   const log = useEndpoint()?.log;
   const isInvalid = error?.code === "invalid-address";
@@ -65,7 +77,7 @@ export function useChatFacts(
 ): ChatFacts {
   const { view } = known;
   useAddressAdvice(view);
-  // Behind an overdue post of hers, the next one will wait too. So she is told at once.
+  // Once one of the user's posts is overdue, later ones will wait behind it, so they are counted immediately.
   const isOverdue = useIsOverdue(view.rows.find(({ author, status }) => author === own && status !== "certified"));
   return {
     ...known,

@@ -1,9 +1,15 @@
-/** A warning that is gone within a second only distracts. This hook debounces a state, so that the chat acts only on one that lasts. */
+/**
+ * Debounces a state, so that the chat reacts only if it persists. A warning that disappears within a second is only a
+ * distraction.
+ */
 import { useEffect, useState } from "react";
 import { startTimer } from "../../time/timer.js";
 import { useStableCallback } from "../use_stable_callback.js";
 
-/** Whether `state` has been the same for `delayMs`. The delay is read when a state begins, and `undefined` is no state. */
+/**
+ * Returns whether `state` has been unchanged for `delayMs`. The delay is read when the state changes. Always returns
+ * `false` for `undefined`.
+ */
 export function useHasLasted(state: string | undefined, delayMs: number): boolean {
   const [lasting, setLasting] = useState<string | undefined>(undefined);
   const getDelayMs = useStableCallback(() => delayMs);

@@ -1,9 +1,12 @@
-/** Makes a component's `Presenter` from its props, and logs the values that it cannot use. */
+/** Creates a component's `Presenter` from its props, and logs any invalid values. */
 import { useMemo } from "react";
 import { useOnInvalid } from "./app_code.js";
 import { type ChatAppearance, Presenter } from "./presenter.js";
 
-/** Returns the same presenter until the words, the language or the day change, so that unchanged posts are not rendered again. */
+/**
+ * Returns a `Presenter` that is memoised until the strings, the locale or the date change, so that unchanged posts are
+ * not re-rendered.
+ */
 export function usePresenter({ words, locale }: ChatAppearance): Presenter {
   const onInvalid = useOnInvalid();
   const today = new Date().setHours(0, 0, 0, 0);

@@ -1,4 +1,7 @@
-/** An app must be able to translate its chat. So every word that `<Chat>` and `<ConversationList>` write is here, with its English default. */
+/**
+ * Every string that `<Chat>` and `<ConversationList>` display, with its English default, so that an app can translate
+ * them.
+ */
 import { isAgent } from "../../rules/addresses.js";
 import type { Disguise } from "../../rules/content/disguised_text.js";
 import type { PostMark } from "../../rules/display/types.js";
@@ -6,266 +9,315 @@ import type { Party } from "../../rules/types.js";
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 
-/** The words of {@link Chat} and {@link ConversationList}. A `name` comes from `party`, and `names` is a list of such, as in "Ann and Ben". */
+/**
+ * The translatable strings of {@link Chat} and {@link ConversationList}. A `name` argument is a result of `party`, and
+ * `names` is a formatted list of names, such as "Ann and Ben".
+ */
 export interface ChatWords {
-  /** The name of a user or an agent. By default its id. Give two of them two different names. */
+  /** Returns the display name of a user or agent. Defaults to its id. Different parties must get different names. */
   readonly party: (party: Party) => string;
-  /** A small label beside a name. By default it marks agents, so that a user cannot pose as one. */
+  /**
+   * Returns a small label to show beside a name, or `undefined` for none. By default it labels agents, so that a user
+   * cannot pose as one.
+   */
   readonly tag: (party: Party) => string | undefined;
-  /** The name of the own user. */
+  /** The name shown for the current user. */
   readonly you: string;
-  /** Ends a long list of members or files. `count` is at least 2. */
+  /** Returns the last item of a shortened list of members or files, such as "5 others". `count` is at least 2. */
   readonly others: (count: number) => string;
-  /** Explains a failure. A `ConclaveError` has a `code` to translate. */
+  /** Returns the message to show for an error. Translate a `ConclaveError` by its `code`. */
   readonly error: (error: unknown) => string;
-  /** While the stored posts or conversations are read. */
+  /** The placeholder shown while posts, conversations or a picture are loading. */
   readonly loading: string;
 
-  /** The list's label for screen readers. */
+  /** The screen reader label of the conversation list. */
   readonly conversations: string;
-  /** Stands in place of an empty list. */
+  /** The text shown when the conversation list is empty. */
   readonly noConversations: string;
-  /** The button that makes the list longer. */
+  /** The label of the button that shows more conversations. */
   readonly moreConversations: string;
-  /** The button above the list that leads to the invitations. */
+  /** Returns the label of the button above the conversation list that jumps to the invitations. */
   readonly invitations: (count: number) => string;
-  /** The title of the conversations that strangers have begun. */
+  /** The heading above the conversations started by strangers. */
   readonly fromStrangers: string;
-  /** Opens the list of blocked members. */
+  /** The label of the toggle that reveals the blocked members. */
   readonly blockedMembers: string;
-  /** Follows the number of unread posts, for screen readers. */
+  /** The text that screen readers announce after the number of unread posts. */
   readonly unread: string;
-  /** Marks a stranger's conversation in the list. */
+  /** The status in the conversation list for an invitation from a stranger. */
   readonly isInvitation: string;
-  /** Marks a conversation in the list that retirements have ended. */
+  /** The status in the conversation list for a conversation that has ended because devices were retired. */
   readonly isEnded: string;
-  /** Marks a conversation in the list in which a post needs this device online again. */
+  /** The status in the conversation list when a post cannot be certified unless this device is online again. */
   readonly isNeedingYou: string;
-  /** Marks a conversation in the list in which a post could not be stored. The line still shows the last post that was. */
+  /**
+   * The status in the conversation list when a post could not be stored. The preview still shows the last post that was
+   * stored.
+   */
   readonly hasUnsent: string;
-  /** Marks one of several lines with the same people, if one of them has used another device since. */
+  /**
+   * The status in the conversation list that distinguishes conversations with the same people. It marks a conversation
+   * in which a member has since used another device.
+   */
   readonly earlierDevice: string;
-  /** Stands in the list before a last post that has the warning `fromRetired`. */
+  /** The prefix in the conversation list for a last post that carries the `fromRetired` warning. */
   readonly isRetired: string;
-  /** Stands for the last post of a conversation that has none. */
+  /** The preview in the conversation list for a conversation with no posts. */
   readonly noPosts: string;
 
-  /** Stands in place of a chat without an `address`. */
+  /** The prompt shown by a chat that has no `address`. */
   readonly choose: string;
-  /** The title while the members are not known, as for a conversation on another device. */
+  /** The chat's title while its members are unknown, for example when the conversation is on another device. */
   readonly untitled: string;
-  /** The label of the posts, for screen readers. */
+  /** The screen reader label of the list of posts. */
   readonly posts: string;
-  /** Explains the keys, for screen readers. */
+  /** The screen reader description of the keyboard controls in the list of posts. */
   readonly postsKeys: string;
-  /** Stands above the first post. */
+  /** The text shown above a conversation's first post. */
   readonly beginning: string;
-  /** The button that adds older posts. */
+  /** The label of the button that loads older posts. */
   readonly older: string;
-  /** The line above the first unread post. */
+  /** The label of the divider above the first unread post. */
   readonly firstNew: string;
-  /** The line in place of posts that are hidden, or not read yet. */
+  /** The label of the divider that stands in for posts that are hidden or not loaded yet. */
   readonly gap: string;
-  /** The button that scrolls to the newest post. */
+  /** Returns the label of the button that scrolls to the newest post. `count` is the number of unseen posts below. */
   readonly newPosts: (count: number) => string;
 
-  /** An own post in its first moments. */
+  /** The status of the user's own post just after it is submitted. */
   readonly sending: string;
-  /** An own post that is stored, and has still not reached the server. */
+  /** The status of the user's own post when it is stored on this device but has still not reached the server. */
   readonly notLeft: string;
-  /** A post that the members can read, and that its author can still replace. Also shown when a notice already explains the wait. */
+  /**
+   * The status of an uncertified post, which the members can read but its author can still replace. Also shown when a
+   * banner already explains the wait.
+   */
   readonly sent: string;
-  /** A post that these members have not signed or stored. Among four or more, it may not need them all. */
+  /**
+   * Returns the status of a post that the named members have not yet signed or stored. With four or more members, the
+   * post may not need all of them.
+   */
   readonly waitsFor: (names: string) => string;
-  /** The same for an own post that needs this device afterwards. */
+  /**
+   * Returns the status of the user's own post when it is waiting for the named members, and will then need this device
+   * to be online.
+   */
   readonly waitsThenNeedsYou: (names: string) => string;
-  /** Another member's post that needs its author when its turn comes. */
+  /**
+   * Returns the status of another member's post that is queued behind an earlier post, and will then need its author
+   * (`name`) to be online.
+   */
   readonly queued: (name: string) => string;
-  /** An own post that needs this device when its turn comes. */
+  /** The status of the user's own post when it will need this device to be online once its turn comes. */
   readonly needsYou: string;
-  /** A post that enough members have signed and stored. */
+  /** The status of a post that enough members have signed and stored. */
   readonly certified: string;
-  /** A post that will not be certified, because a device is retired. */
+  /** The status of a post that will not be certified because a device is retired. */
   readonly failed: string;
-  /** Stands in a post's opened details. */
+  /** Returns the text in a post's expanded details that says how many members must sign. */
   readonly quorum: (needed: number, members: number) => string;
-  /** The label of the members that have signed a post. */
+  /** The label beside the members that have signed a post. */
   readonly signed: string;
-  /** Names them. `names` is empty if there are none. */
+  /** Returns the tooltip that lists the members that have signed a post. `names` is empty if there are none. */
   readonly signedBy: (names: string) => string;
-  /** The label of the members that have stored a post. */
+  /** The label beside the members that have stored a post. */
   readonly stored: string;
-  /** Names them. `names` is empty if there are none. */
+  /** Returns the tooltip that lists the members that have stored a post. `names` is empty if there are none. */
   readonly storedBy: (names: string) => string;
-  /** A time that is only the author's word. */
+  /** Returns the text for a post's time that is only the author's unverified claim. */
   readonly authorsDate: (time: string) => string;
-  /** A certified post's number, which the report on an export gives it too. */
+  /** Formats a certified post's number. The report on an export uses the same numbering. */
   readonly number: (number: number) => string;
-  /** Names the post that a reply quotes, before its author's name. An uncertified post has no `number`. */
+  /**
+   * Returns the text that identifies the post that a reply quotes, shown before that post's author. `number` is
+   * `undefined` if the quoted post is uncertified.
+   */
   readonly inReplyTo: (number: number | undefined) => string;
-  /** Follows a quotation that lacks the end of its post. */
+  /** The note shown after a truncated quotation. */
   readonly shortened: string;
-  /** Opens the JSON below a card that the app has drawn. */
+  /** The label of the toggle that reveals the JSON below a card rendered by the app. */
   readonly signedData: string;
-  /** Opens the plain text below a text that the app has formatted. */
+  /** The label of the toggle that reveals the plain text below text formatted by the app. */
   readonly signedText: string;
-  /** Stands in place of a quotation whose post is hidden, not loaded, or not above the reply. */
+  /** The text shown instead of a quotation when the quoted post is hidden, not loaded, or not above the reply. */
   readonly replyNotShown: string;
   /**
-   * Says why a post could be misread. `name` is its author's, or `undefined` for an own post. What an author had seen is only that
-   * author's word, so state it as no fact, and blame no other member.
+   * Returns the text of a mark, which explains why a post could be misread. `name` is the author's name, or `undefined`
+   * for the user's own post. What an author had seen is only that author's claim, so do not state it as fact or blame
+   * another member.
    */
   readonly mark: (mark: PostMark, name: string | undefined) => string;
-  /** Warns that a dishonest author has put this post where the chat had shown another one. */
+  /** The warning shown when a dishonest author has put this post where the chat previously showed a different one. */
   readonly changed: string;
-  /** Warns of a post from a retired or suspended device. */
+  /** The warning shown on a post from a retired or suspended device. */
   readonly fromRetired: string;
 
-  /** The label of the message field. */
+  /** The screen reader label of the message field. */
   readonly message: string;
-  /** Stands in the empty field. */
+  /** The placeholder in the empty message field. */
   readonly placeholder: string;
-  /** The label of the button that sends. */
+  /** The label of the send button. */
   readonly send: string;
-  /** The label of the button that chooses files. */
+  /** The label of the button that opens the file picker. */
   readonly attach: string;
-  /** Counts the files of the next post, if it has several. */
+  /** Returns the hint that says how many files are attached, shown if there is more than one. */
   readonly attached: (count: number) => string;
-  /** Stands on the chat while files are dragged over it. */
+  /** The overlay text shown while files are dragged over the chat. */
   readonly dropHere: string;
-  /** The same, if the person cannot write. */
+  /** The overlay text shown while files are dragged over a chat in which the user cannot write. */
   readonly noDrop: string;
-  /** Names the files that were left out. One of the next three follows. */
+  /**
+   * Returns the message that lists the files that could not be attached. It is followed by `noFolders`, `fileSizeLimit`
+   * or `fileCountLimit`.
+   */
   readonly notAttached: (files: string) => string;
-  /** For a dropped or pasted folder. */
+  /** The advice shown when the user drops or pastes a folder. */
   readonly noFolders: string;
-  /** For a file that is too large. */
+  /** Returns the advice shown when a file is too large. `size` is the formatted limit. */
   readonly fileSizeLimit: (size: string) => string;
-  /** For more files than one post takes. */
+  /** Returns the advice shown when the user attaches too many files. `count` is the limit per post. */
   readonly fileCountLimit: (count: number) => string;
-  /** For a text of more than about 29,000 bytes. */
+  /** The error shown when the text exceeds the limit of about 29,000 bytes. */
   readonly tooLong: string;
-  /** Stands before the reason why a post was not stored. */
+  /** The text shown before the reason why a post could not be stored. */
   readonly notSent: string;
-  /** For a post of which it is not known whether it was stored. */
+  /** The warning shown when it is unknown whether a post was stored. */
   readonly maybeSent: string;
-  /** The button that takes a file out of the next post, or drops a card's unsent reply. */
+  /** The label of the button that removes an attached file, or discards an unsent reply from an app card. */
   readonly remove: string;
-  /** The button that saves a post's file. */
+  /** The label of the button that saves a file attached to a post. */
   readonly download: string;
-  /** Shown below the attached files if one is a photo or video, because the chat does not remove its metadata. */
+  /** The hint shown below the attached files if one is a photo or video, because the chat does not strip metadata. */
   readonly sentUnchanged: string;
-  /** The line below a picture's file name. It tells the reader that neither is the post's text. */
+  /**
+   * Returns the line below a picture's file name. It tells the reader that the picture and its name are not the post's
+   * text.
+   */
   readonly pictureSize: (size: string) => string;
-  /** The label of a picture that opens in the enlarged view. The file's name follows it. */
+  /** The screen reader label of a picture that can be enlarged. It is followed by the file's name. */
   readonly enlarge: string;
   /** The caption of an enlarged picture. An animation shows only its first frame. */
   readonly picture: string;
-  /** The button that downloads a stranger's picture. */
+  /** The label of the button that loads a picture that was not downloaded automatically, such as a stranger's. */
   readonly showPicture: string;
-  /** For a picture with too many pixels. */
+  /** The message shown instead of a picture that has too many pixels. */
   readonly pictureTooLarge: string;
-  /** For a damaged picture, or a file that only has the name of one. */
+  /** The message shown instead of a corrupt picture, or a file that only claims to be a picture. */
   readonly noPicture: string;
-  /** The button that ends an upload or a download. */
+  /** The label of the button that cancels an upload, a download or an export. */
   readonly cancel: string;
-  /** The button that repeats what has failed. */
+  /** The label of the button that retries a failed action. */
   readonly retry: string;
-  /** The button that puts an unsent post back into the field. */
+  /** The label of the button that moves an unsent post back into the message field. */
   readonly edit: string;
 
-  /** The button that makes the file for an outsider. */
+  /** The label of the button that exports the conversation as a file that a third party can verify. */
   readonly export: string;
-  /** While that takes its ten seconds at most. */
+  /** The message shown while an export is in progress, which takes at most ten seconds. */
   readonly exporting: string;
-  /** Introduces the finished file. */
+  /** The message shown when the exported file is ready. */
   readonly exported: string;
-  /** Says that these members were not online. */
+  /** Returns the warning that the named members were not online to confirm that the export is complete. */
   readonly unconfirmed: (names: string) => string;
-  /** Says that the server has not signed the file's time. */
+  /** The warning that the server has not timestamped the export. */
   readonly noTimestamp: string;
-  /** The label of the fingerprint that the check asks for. */
+  /** The label of the server's fingerprint, which is needed to verify the export. */
   readonly fingerprint: string;
-  /** The link that saves the file. */
+  /** The text of the link that saves the exported file. */
   readonly save: string;
-  /** The link to `verifyUrl`. */
+  /** The text of the link that opens the exported file in the verification page at `verifyUrl`. */
   readonly check: string;
-  /** The button that puts the file away, or closes an enlarged picture. */
+  /** The label of the button that closes the export panel or an enlarged picture. */
   readonly close: string;
 
-  /** The stored posts are being checked, so no post can be sent yet. */
+  /** The banner shown while the stored posts are being checked, before any post can be sent. */
   readonly opening: string;
-  /** The server cannot be reached, or refuses the login. */
+  /** The banner shown when the server is unreachable or rejects the login. */
   readonly offline: string;
-  /** The members are agreeing on their history, for example after the server was restored. */
+  /** The banner shown while the members are agreeing on their history, for example after the server was restored. */
   readonly paused: string;
-  /** A post waits for these members. `since` is the server's time, if it is known. `enough` is given if its next step needs only so many. */
+  /**
+   * Returns the banner shown while a post is waiting for the named members. `since` is when the wait started by the
+   * server's clock, if known. `enough` is the number of those members that the next step needs, if it does not need
+   * them all.
+   */
   readonly awaited: (names: string, since: string | undefined, enough: number | undefined) => string;
-  /** Says how many of the user's latest posts cannot be certified unless this device is online again. It can follow `awaited` in one notice. */
+  /**
+   * Returns the banner that says how many of the user's latest posts cannot be certified unless this device is online
+   * again. It may be appended to the `awaited` banner.
+   */
   readonly comeBack: (posts: number) => string;
-  /** These members have no room for further posts. */
+  /** Returns the banner shown when the named members have no storage quota left for further posts. */
   readonly memberFull: (names: string) => string;
-  /** The conversation is on another device of the own user. */
+  /** The banner shown when the conversation is on another of the user's devices. */
   readonly elsewhere: string;
-  /** The address is that of a group without this user. */
+  /** The banner shown when the address belongs to a group that does not include this user. */
   readonly foreign: string;
-  /** The address cannot name a conversation, as in a link that was cut off. */
+  /** The banner shown when the address is invalid, for example because a link was truncated. */
   readonly invalidAddress: string;
-  /** The server knows no agents of these names. */
+  /** Returns the banner shown when the named agents are not registered with the server. */
   readonly unregistered: (names: string) => string;
-  /** A post waits for these members, who have used other devices since. */
+  /** Returns the banner shown when a post is waiting for the named members, who have since moved to other devices. */
   readonly moved: (names: string) => string;
-  /** The button that leads to a conversation with their present devices. */
+  /** The label of the button that starts a new conversation with the members' current devices. */
   readonly beginAgain: string;
-  /** The app has ended the conversation. */
+  /** The banner shown when the app has ended the conversation. */
   readonly ended: string;
-  /** The conversation has ended, because the devices of these members are retired. */
+  /** Returns the banner shown when the conversation has ended because the named members' devices are retired. */
   readonly membersRetired: (names: string) => string;
-  /** A device of this member was retired before it signed its own post, which no later post can pass. */
+  /**
+   * Returns the banner shown when the named member's device was retired before signing its own post, which blocks all
+   * later posts from being certified.
+   */
   readonly stopped: (names: string) => string;
-  /** The endpoint was opened with `readOnly`. */
+  /** The banner shown when the endpoint was opened with `readOnly`. */
   readonly readOnly: string;
-  /** This device is retired. */
+  /** The banner shown when this device is retired. */
   readonly retired: string;
-  /** These members have shown a second key. */
+  /** Returns the banner shown when the named members have presented a different key than before. */
   readonly changedKey: (names: string) => string;
-  /** A stranger began the conversation. */
+  /** Returns the banner shown when a stranger has started the conversation. */
   readonly invitation: (name: string) => string;
-  /** Stands before the stranger's first post, while the conversation is not read. */
+  /**
+   * The label before the preview of a stranger's first post, shown while the conversation is waiting to be accepted.
+   */
   readonly preview: string;
-  /** A member writes from a device that the user has not accepted. */
+  /** Returns the banner shown when a member uses a device that the user has not accepted. */
   readonly newDevice: (name: string) => string;
-  /** The button that accepts an invitation or a device. */
+  /** The label of the button that accepts an invitation or a new device. */
   readonly accept: string;
-  /** The button that blocks a stranger, or the other of two people. */
+  /** The label of the button that blocks a stranger, or the other user in a two-person conversation. */
   readonly block: string;
-  /** The user has blocked the other member. */
+  /** The banner shown when the user has blocked the other member. */
   readonly blocked: string;
-  /** The button that ends the block. */
+  /** The label of the button that unblocks the other member. */
   readonly unblock: string;
-  /** A member has used up its storage quota on this device. */
+  /** The banner shown when a member has used up its storage quota on this device. */
   readonly full: string;
-  /** The button that grants another quota. */
+  /** The label of the button that grants a member more storage quota. */
   readonly allow: string;
-  /** The app has opened the conversation at an older post. */
+  /** The banner shown when the app has opened the conversation at an older post, so newer posts are not loaded. */
   readonly newer: string;
-  /** The button that returns to the newest posts. */
+  /** The label of the button that returns to the newest posts. */
   readonly showNewest: string;
-  /** Uncertified posts that the chat had shown were replaced or reordered. It stays until the person's next post. */
+  /**
+   * The banner shown when uncertified posts that the chat had displayed were replaced or reordered. It stays until the
+   * user's next post.
+   */
   readonly changedAbove: string;
-  /** Older pages have unread posts, and the chat does not load them by itself. */
+  /** The banner shown when older pages contain unread posts that the chat does not load automatically. */
   readonly buried: string;
-  /** Warns that she has passed unread posts which were never on her screen. */
+  /** The banner shown when the user has skipped past unread posts that were never on screen. */
   readonly missed: string;
-  /** The button that gives up reading those. */
+  /** The label of the button that marks skipped posts as read without viewing them. */
   readonly markRead: string;
-  /** The button that scrolls to `buried` or `missed` posts. */
+  /** The label of the button that scrolls to the unseen posts reported by the `buried` or `missed` banner. */
   readonly goToUnseen: string;
-  /** Warns before she writes below a `gap`. */
+  /** The banner that warns the user before they write below a `gap`, where some posts are not shown. */
   readonly belowGap: string;
 }
 
-/** The failures that a person can understand without the error's own message. */
+/** User-facing messages for the error codes that can be explained without the error's own message. */
 const ADVICE: Partial<Record<ErrorCode, string>> = {
   "network-unavailable": "The server cannot be reached. Try again when you are online.",
   "quota-exceeded": "This browser’s storage is full. The chat goes on when there is room.",
@@ -291,7 +343,7 @@ function errorText(error: unknown): string {
 function awaitedText(names: string, since: string | undefined, enough: number | undefined): string {
   const wait = since === undefined ? `Waiting for ${names}.` : `Waiting for ${names} since ${since}.`;
   if (enough === undefined) return wait;
-  // Those who have signed must still vote.
+  // The members that have already signed must still vote, so they need to be online too.
   return `${wait} ${enough === 1 ? "One of them is" : `${enough} of them are`} enough, if the rest of you are online too.`;
 }
 
@@ -326,7 +378,10 @@ function markText(mark: PostMark, name: string | undefined): string {
   }
 }
 
-/** The English words. Use them to say the same beside a chat, as in `CHAT_WORDS.error(error)`. */
+/**
+ * The chat's default English strings. Use them to match its wording elsewhere in your app, as in
+ * `CHAT_WORDS.error(error)`.
+ */
 export const CHAT_WORDS: ChatWords = {
   party: (party) => party.slice(party.indexOf(":") + 1),
   tag: (party) => (isAgent(party) ? "agent" : undefined),

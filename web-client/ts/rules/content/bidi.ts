@@ -1,23 +1,24 @@
 /**
- * Invisible controls can reorder a text, and only the drawn order shows whether they do. This file asks `bidi-js` in which order a screen
- * draws a line. Start at `drawn`. The classes are those of Unicode's bidirectional algorithm, https://www.unicode.org/reports/tr9/.
+ * Computes the visual order of a line with `bidi-js`, which is the only way to tell whether invisible direction
+ * controls reorder it. Start at `drawn`. The character classes are those of the Unicode Bidirectional Algorithm,
+ * https://www.unicode.org/reports/tr9/.
  *
- * The build copies the library into this module (`tools/bundle_libraries.mjs`), so import nothing else here.
+ * The build inlines the library into this module (`tools/bundle_libraries.mjs`), so do not import anything else here.
  */
 import bidiFactory from "bidi-js";
 
 const bidi = /* @__PURE__ */ bidiFactory();
 
-/** The common combining marks. */
+/** The common combining marks, as the body of a regex character class. */
 export const COMBINING = String.raw`\u0300-\u036f\u0483-\u0489\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a\u064b-\u065f\u0670\u06d6-\u06dc\u06df-\u06e4\u0730-\u074a\u08e3-\u0902\u0e31\u0e34-\u0e3a\u0e47-\u0e4e\u0eb4-\u0ebc\u0ec8-\u0ecd\u0f90-\u0fbc\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\u2de0-\u2dff\ufe20-\ufe2f`;
 
-/** The first match counts. */
+/** A pattern for each bidi class. The first matching pattern determines a character's class. */
 const CLASSES = {
-  /** Left-to-right letters, their mark, and the embedding around a phone number. */
+  /** Left-to-right letters, the left-to-right mark, and the embedding controls around a pasted phone number. */
   L: /[A-Za-z\xc0-\xd6\xd8-\xf6\xf8-\u02af\u0391-\u03ce\u0400-\u0481\u1e00-\u1eff\u200e\u202a\u202c\u202d\u3041-\u3096\u4e00-\u9fff\uac00-\ud7a3]/,
   /** Hebrew letters, and the right-to-left mark. */
   R: /[\u05be\u05d0-\u05f4\u200f]/,
-  /** Arabic letters and their mark. */
+  /** Arabic letters and the Arabic letter mark. */
   AL: /[\u060b\u061b-\u064a\u0671-\u06d5\u0750-\u077f\ufdfc]/,
   /** European and Persian digits. */
   EN: /[\d\xb2\xb3\xb9\u06f0-\u06f9]/,
@@ -25,18 +26,21 @@ const CLASSES = {
   AN: /[\u0660-\u0669\u066b\u066c]/,
   /** Plus and minus. */
   ES: /[-+\u2212]/,
-  /** Units, such as $ and %. */
+  /** Currency and unit symbols, such as $ and %. */
   ET: /[#$%\xa2-\xa5\xb0\xb1\u066a\u2030-\u2034\u20a0-\u20cf]/,
   /** Separators within a number. */
   CS: /[,./:\xa0\u060c\u202f]/,
   NSM: /* @__PURE__ */ new RegExp(String.raw`[${COMBINING}]|\ufe0f`),
-  /** Neutrals: blanks, other signs, emoji, and the ends of an isolate. */
+  /** Neutrals: whitespace, other symbols, emoji, and the controls that open or close an isolate. */
   NI: /[\t -~\xa1\xa6-\xa9\xab\xae\xb7\xbb\xbf\xd7\xf7\u2009\u200a\u2010-\u2027\u2066-\u2069\u2122\u2190-\u2211\u2214-\u22ff\u25a0-\u26ab\u26ad-\u2767\u2b00-\u2b55\u{1f300}-\u{1faff}]/u,
 };
 type BidiClass = keyof typeof CLASSES | "unknown";
 
 const CLASS_NAMES = /* @__PURE__ */ Object.keys(CLASSES) as (keyof typeof CLASSES)[];
-/** The classes found so far. Only the code points up to the direction controls are kept, which limits its size. */
+/**
+ * A cache of each character's bidi class. To bound its size, only code points up to U+2069 (the last direction control)
+ * are cached.
+ */
 const classes = new Map<string, BidiClass>();
 
 function classOf(text: string): BidiClass {
@@ -47,22 +51,28 @@ function classOf(text: string): BidiClass {
   return type;
 }
 
-/** Left to right, or right to left. */
+/** A text direction: left to right, or right to left. */
 export type Direction = "L" | "R";
 
 export interface Character {
   readonly text: string;
   readonly type: BidiClass;
-  /** For the start of an isolate: the characters up to its end. They are laid out alone, and then placed as one object. */
+  /**
+   * The content of the bidi isolate that this character opens, or empty for any other character. The content is laid
+   * out on its own and then placed as a single unit.
+   */
   readonly isolated: Character[];
 }
 
-/** What stands around a pasted phone number. */
+/** The direction controls that surround a pasted phone number: LRE, PDF and LRO. */
 export const EMBEDDING = "\u202a\u202c\u202d";
 
 const ISOLATE_DEPTH_MAX = 2;
 
-/** Returns the characters outside the isolates, without joiners; `undefined` if an isolate is unbalanced or too deep. */
+/**
+ * Parses a line into its top-level characters, nesting the content of each bidi isolate and dropping zero-width joiners
+ * and non-joiners. Returns `undefined` if the isolates are unbalanced or nested too deeply.
+ */
 export function parseLine(line: string): Character[] | undefined {
   const open: Character[][] = [[]];
   for (const text of line.replace(/\u200c|\u200d/g, "")) {
@@ -75,22 +85,25 @@ export function parseLine(line: string): Character[] | undefined {
   return open.length === 1 ? open[0] : undefined;
 }
 
-/** Whether a character is a letter or a mark. */
+/** Returns whether a character has a strong direction, as letters and direction marks do. */
 export const isStrong = ({ type }: Character): boolean => type === "L" || type === "R" || type === "AL";
 
-/** The direction of each letter and mark. */
+/** Returns the direction of each strong character (a letter or a direction mark). */
 export const directionsOf = (characters: readonly Character[]): Direction[] =>
   characters.filter(isStrong).map(({ type }) => (type === "L" ? "L" : "R"));
 
-/** P2 and P3: the direction of the first letter or mark. */
+/**
+ * Returns the direction of the first letter or direction mark, or left to right if there is none (rules P2 and P3 of
+ * the bidi algorithm).
+ */
 export const baseDirection = (characters: readonly Character[]): Direction =>
   directionsOf(characters.filter(({ text }) => !EMBEDDING.includes(text)))[0] ?? "L";
 
-/** X5a to X5c: the direction in which an isolate is laid out. */
+/** Returns the direction in which an isolate's content is laid out (rules X5a to X5c of the bidi algorithm). */
 export const isolateDirection = ({ text, isolated }: Character): Direction =>
   text === "\u2068" ? baseDirection(isolated) : text === "\u2067" ? "R" : "L";
 
-/** Returns all characters in the written order, also those in isolates. */
+/** Returns all characters in logical order, including those nested in isolates. */
 export function flat(part: readonly Character[], all: Character[] = []): Character[] {
   for (const character of part) {
     all.push(character);
@@ -100,8 +113,8 @@ export function flat(part: readonly Character[], all: Character[] = []): Charact
 }
 
 /**
- * The library gets one of these in place of each character, so that its version of Unicode changes no verdict.
- * It would also take an emoji for two Latin letters.
+ * A representative character for each bidi class. `bidi-js` receives these instead of the real characters, so that
+ * results do not depend on its Unicode version. It would also mistake an emoji for two Latin letters.
  */
 const STAND_INS: Readonly<Record<BidiClass, string>> = {
   L: "a",
@@ -117,14 +130,18 @@ const STAND_INS: Readonly<Record<BidiClass, string>> = {
   unknown: "!",
 };
 
-/** The algorithm has rules for these characters themselves: the tab, brackets and embeddings. */
+/**
+ * Characters that are not replaced by a stand-in, because the bidi algorithm has specific rules for them: tabs,
+ * brackets and embedding controls.
+ */
 const SPECIAL = /[\t()[\]{}\u202a\u202c\u202d]/;
 
 /**
- * Returns all characters from left to right, also those in isolates.
+ * Returns all characters in visual order, from left to right, including those nested in isolates.
  *
- * The library searches back from each digit to a letter, and from the start of the line to each isolate. A hostile line would take
- * quadratic time. So each isolate is drawn alone, and a digit is passed as two digits around the last letter, which changes no level.
+ * `bidi-js` scans backwards from each digit to the preceding letter, and from the start of the line to each isolate, so
+ * a hostile line would take quadratic time. To avoid that, each isolate is laid out separately, and each digit is
+ * passed as two digits with the preceding letter between them, which leaves the embedding levels unchanged.
  */
 export function drawn(part: readonly Character[], base: Direction): Character[] {
   const line = part.map(({ text, type }) => (SPECIAL.test(text) ? text : STAND_INS[type]));
@@ -147,23 +164,32 @@ export function drawn(part: readonly Character[], base: Direction): Character[] 
   return order;
 }
 
-/** The characters that a shape keeps: `SPECIAL` ones, marks and the ends of isolates. */
+/** The characters that `shapeOf` keeps as they are: those in `SPECIAL`, direction marks and isolate controls. */
 const IN_SHAPE = /* @__PURE__ */ new RegExp(String.raw`${SPECIAL.source}|[\u061c\u200e\u200f\u2066-\u2069]`);
-/** In stand-ins: the words of one script, or a run of digits. Either is always drawn in one piece, and in its own direction. */
+/**
+ * Matches a run of words in one script, or a run of digits, in a line of stand-in characters. Either kind of run is
+ * always displayed contiguously and in its own direction.
+ */
 const RUN = /([a\u05d0\u0627])(?:!?\1)+|([0\u0660])\2+/g;
 
-/** A line without the choice and the length of its words and numbers. Lines of one *shape* are drawn alike, as those of an invoice. */
+/**
+ * Returns a line's *shape*: its bidi structure, ignoring the spelling and length of its words and numbers. Lines with
+ * the same shape, such as the lines of an invoice, are laid out alike.
+ */
 export function shapeOf(part: readonly Character[]): string {
   const line = flat(part).map(({ text, type }) => (IN_SHAPE.test(text) ? text : STAND_INS[type]));
   return line.join("").replace(RUN, "$1$2");
 }
 
-/** A call of the library costs about as much as this many characters. */
+/** The approximate fixed cost of one call to `bidi-js`, measured in characters laid out. */
 const CALL_COST = 8;
-/** The library compares each closing bracket with the open ones. About this many comparisons cost as much as a character. */
+/**
+ * The approximate number of bracket comparisons that cost as much as laying out one character. `bidi-js` compares each
+ * closing bracket with the brackets that are still open.
+ */
 const COMPARISONS_PER_CHARACTER = 10;
 
-/** Estimates the work of `drawn`, in characters. */
+/** Estimates the cost of laying out `part` with `drawn`, measured in characters. */
 export function drawingCost(part: readonly Character[]): number {
   const all = flat(part);
   const count = (signs: string): number => all.filter(({ text }) => signs.includes(text)).length;

@@ -1,21 +1,24 @@
 /**
- * A browser needs quadratic time to lay out an element whose text often changes its direction: seconds for one post. So a page draws a long
- * text in blocks. This file cuts them.
+ * Splits long text into blocks that are rendered separately. Browsers take quadratic time to lay out an element whose
+ * text changes direction often, which can mean seconds for a single post.
  */
 import { LINE_LENGTH_MAX } from "./direction.js";
 
-/** Whole lines are joined up to this length. */
+/** The maximum length up to which whole lines are combined into one block. */
 export const BLOCK_LENGTH = 1_000;
 
-/** A pattern for a position at which a cut changes no number, such as "-15 000.50". */
+/** A regex fragment that matches a position where text can be cut without splitting a number such as "-15 000.50". */
 export const OUTSIDE_NUMBER = String.raw`(?!(?<=\p{N})[\p{P}\p{Zs}]?\p{N}|(?<=\p{N}[\p{P}\p{Zs}]|[-−.])\p{N})`;
 
-/** A cut shows as a line break. The first pattern that matches changes the least. */
+/**
+ * Matches the next block of a long text. A cut is visible as a line break, so the alternatives are ordered from least
+ * to most disruptive.
+ */
 const BLOCK = /* @__PURE__ */ new RegExp(
   [
     String.raw`.{1,${BLOCK_LENGTH}}(?:$|\n)`,
     String.raw`[^\n]{1,${LINE_LENGTH_MAX + 1}}(?:$|\n)`,
-    // Before a letter, the order of what follows does not depend on what stands above.
+    // Prefer to cut before a letter, where the visual order of the rest does not depend on the preceding text.
     ...[
       String.raw`[.!?] (?=\p{L})`,
       String.raw` (?=\p{L})`,
@@ -30,9 +33,9 @@ const BLOCK = /* @__PURE__ */ new RegExp(
 );
 
 /**
- * Cuts a text that is ready to show into blocks, which together are that text. Only a line of more than 2,000 characters is cut inside.
- * Put each into its own block element with `content-visibility: auto`, inside one element with `dir="auto"`. In a single element,
- * a hostile text of 30 KB can stop a page for seconds.
+ * Splits display-ready text into blocks whose concatenation is the original text. A line is split only if it is longer
+ * than 2,000 characters. Render each block in its own block element with `content-visibility: auto`, inside one element
+ * with `dir="auto"`. Rendered in a single element, 30 KB of hostile text can freeze a page for seconds.
  */
 export function textBlocks(text: string): string[] {
   return text.length <= BLOCK_LENGTH ? [text] : (text.match(BLOCK) ?? []);

@@ -1,12 +1,14 @@
 /**
- * The deployment stores files, and must not read them. So the client encrypts and hashes a file, in one piece, with Web Crypto.
+ * Encrypts and hashes files on the client, because the deployment stores them but must not be able to read them. Each
+ * file is processed in a single Web Crypto call, without chunking.
  *
- * The cipher is AES-256-GCM with a nonce of zeros. That is safe only because `attach` draws a new key for every file.
+ * The cipher is AES-256-GCM with an all-zero nonce, which is safe only because `attach` generates a new key for every
+ * file.
  */
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import type { Bytes } from "../util/bytes.js";
 
-/** A ciphertext is this much longer than its file. */
+/** The size of the AES-GCM authentication tag, by which a ciphertext is longer than its plaintext. */
 export const TAG_BYTES = 16;
 
 const ALGORITHM = { name: "AES-GCM", iv: new Uint8Array(12) };
@@ -20,12 +22,12 @@ async function run(way: "encrypt" | "decrypt", key: string, bytes: Bytes): Promi
 
 export const encrypt = (key: string, plain: Bytes): Promise<Bytes> => run("encrypt", key, plain);
 
-/** Returns `undefined` if the ciphertext was not made with this key. */
+/** Decrypts a file, or returns `undefined` if the ciphertext does not authenticate under `key`. */
 export const decrypt = (key: string, sealed: Bytes): Promise<Bytes | undefined> =>
   // Expected: Web Crypto's OperationError, which gives no reason.
   run("decrypt", key, sealed).catch(() => undefined);
 
-/** The SHA-256 in lower-case hexadecimal, as `sha256sum` prints it. */
+/** Returns the SHA-256 hash in lower-case hexadecimal, as `sha256sum` prints it. */
 export async function sha256(bytes: Bytes): Promise<string> {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
   return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");

@@ -1,4 +1,4 @@
-// How a post says when it was written, and after which post.
+// Tests a post's context, which records when the post was written and which post it follows.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,7 @@
 /**
- * A post's position does not prove what its author had seen. So a post can end with a *context*: a part with its time and the posts
- * that its author was shown. This file writes it. `Endpoint.send` never adds it: it signs only what it is given.
+ * Writes a post's *context*: an optional last part that records when the post was written and which posts its author
+ * had been shown. A post's position in the history does not prove what its author had seen. `Endpoint.send` never adds
+ * a context, because it signs only what it is given.
  */
 import { ConclaveError } from "../errors.js";
 import type { Content, ContentPart } from "../types.js";
@@ -17,10 +18,11 @@ const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
 });
 
 /**
- * Returns `content` with a context as its last part. A context that is already there is replaced, but keeps its `replyTo`.
+ * Returns `content` with a context as its last part. An existing context is replaced, but its `replyTo` is kept unless
+ * `context` sets one.
  *
- * Use it for everything that a person or a model writes. Without it, another member can slip a post in before a "yes", and an
- * export cannot show that.
+ * Use it for everything that a person or a model writes. Without a context, another member can slip a post in ahead of
+ * a "yes", and an export cannot reveal that.
  *
  * @example
  * ```ts
@@ -29,14 +31,14 @@ const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
  * ```
  *
  * @throws {@link ConclaveError} `content-invalid` if a field does not have the form that {@link PostContext} describes,
- * or `invalid-options` if `context` has an unknown field.
+ *   or `invalid-options` if `context` has an unknown field.
  */
 export function withContext(content: string | Content, context: PostContext): Content {
   checkNames(context);
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
   const { at, after, announced = [], meanwhile = [], otherPosts, replyTo = earlier?.replyTo } = context;
-  // Only an empty list is left out. Anything else that plain JavaScript passes, even `null`, is validated below.
+  // Only empty lists are omitted. Any other value from an untyped caller, even `null`, is validated below.
   const value = {
     conclave: "context",
     at,

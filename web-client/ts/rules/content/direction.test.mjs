@@ -1,4 +1,5 @@
-// Which direction marks are harmless. `bidi-js` says what a screen shows, and here it gets the real characters.
+// Tests which direction marks count as harmless. The oracle for the visual order is `bidi-js`, which here receives the
+// real characters rather than stand-ins.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,10 +17,13 @@ const bidi = bidiFactory();
 const warningsOf = (text, files = []) => disguisesIn([text, files], files).join(" ");
 const visible = (text) => text.replace(/\p{Cf}/gu, "");
 
-/** The visible characters, from left to right. */
+/** Returns the visible characters in visual order, from left to right. */
 const drawn = (text, direction) => visible(bidi.getReorderedString(text, bidi.getEmbeddingLevels(text, direction)));
 
-/** Random texts whose marks pass. Each `a`, `1` and alef becomes another letter or digit, so that any swap shows. */
+/**
+ * Returns random texts with direction marks that are judged harmless. Each `a`, `1` and alef is varied by position, so
+ * that swapped characters can be detected.
+ */
 function passing(pieces, start = "") {
   const distinct = (sign, at) => String.fromCharCode(sign.charCodeAt(0) + (at % 9));
   const texts = randomTexts(pieces, scaled(4_000))
@@ -62,7 +66,7 @@ test("marks that reorder a text are warned of, and none of them is left in it", 
 const PIECES = [..."aa111   .,-$<<>«{]}", "{1}", "[a}"];
 
 test("marks that pass keep the order of the letters, and of the digits, in a Latin sentence", () => {
-  // A unit may stand on either side of its number.
+  // Compare letters and digits separately, because a unit may appear on either side of its number.
   const order = (text) => text.replace(/[^a-z]/g, "") + text.replace(/\D/g, "");
   for (const text of passing(PIECES, "a ")) assert.equal(order(drawn(text)), order(text), escape(text));
 });
@@ -80,7 +84,7 @@ test("marks that pass show no amount that the text does not have without them, a
 
 test("if marks move nothing in a line, they move nothing in another line of its shape", () => {
   const LONGER = { a: "ab c", 1: "123", "\u05d0": "\u05d0\u05d1 \u05d2", "\u0628": "\u0628 \u062c" };
-  /** The places of the visible characters, from left to right. */
+  /** Returns the logical indices of the visible characters, in visual order. */
   const orderOf = (text, direction) =>
     bidi
       .getReorderedIndices(text, bidi.getEmbeddingLevels(text, direction))

@@ -1,9 +1,9 @@
 /**
- * Direction controls can make "100" read as "001", but Arabic and Hebrew need them. This file judges whether the invisible direction
- * controls of a text change how it reads. Start at `DirectionCheck`.
+ * Decides whether the invisible direction controls in a text change how it reads. They can make "100" read as "001",
+ * but Arabic and Hebrew need them. Start at `DirectionCheck`.
  *
- * It draws each line with its controls and without them. Honest controls repair a line: whatever they move ends up as it was written.
- * Any other move misleads.
+ * Each line is laid out with and without its controls. Legitimate controls repair a line, so whatever they move ends up
+ * in the order in which it was written. Any other reordering counts as misleading.
  */
 import {
   baseDirection,
@@ -21,81 +21,113 @@ import {
   shapeOf,
 } from "./bidi.js";
 
-/** A mark is an invisible letter: ALM, LRM or RLM. */
+/** The direction marks ALM, LRM and RLM, which act as invisible letters. */
 const MARKS = String.raw`\u061c\u200e\u200f`;
 
-/** The marks, and the four characters that begin or end an isolate. */
+/**
+ * The direction marks and the four controls that open or close a bidi isolate, as the body of a regex character class.
+ */
 export const DIRECTION_CONTROLS = String.raw`${MARKS}\u2066-\u2069`;
 
-/** The blocks of the scripts that are written from right to left. */
+/** The Unicode blocks of right-to-left scripts, as the body of a regex character class. */
 export const RIGHT_TO_LEFT = String.raw`\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}`;
 
-/** Address books copy a phone number inside a left-to-right embedding or override. No other one is allowed. */
+/**
+ * Matches a phone number wrapped in a left-to-right embedding or override, as address books copy it. This is the only
+ * permitted use of an embedding or override.
+ */
 export const PASTED_PHONE =
   /(?<![^ \n])[\u202a\u202d]([+(\d][-+(). \xa0\u2011\d]{1,30}\d)\u202c(?![^ \r\n.,?!\u060c])/g;
 
-/** A page may cut a longer line (see `textBlocks`), and its controls could then move something else. */
+/**
+ * The maximum length of a line whose direction controls can be accepted. A longer line may be split for display (see
+ * `textBlocks`), which could change what its controls reorder.
+ */
 export const LINE_LENGTH_MAX = 2_000;
 
 const CONTROL = /* @__PURE__ */ new RegExp(`[${DIRECTION_CONTROLS}${EMBEDDING}]`);
 const ISOLATE = /[\u2066-\u2069]/;
-/** Without one of these, a text is drawn from left to right, whatever marks it has. */
+/**
+ * Matches a character that can cause reordering. Text without one is displayed left to right, whatever other direction
+ * marks it contains.
+ */
 export const CAN_REORDER = /* @__PURE__ */ new RegExp(String.raw`[${RIGHT_TO_LEFT}\u200f\u2067]`, "u");
 
 const DIGIT = String.raw`[\d\xb2\xb3\xb9\u0660-\u0669\u06f0-\u06f9]`;
 const SIGN = String.raw`[-+\u2010-\u2015\u2212]`;
 const SPACE = String.raw`[ \xa0\u2009\u200a\u202f]`;
 const CURRENCY = String.raw`[$\xa2-\xa5\u20a0-\u20cf]`;
-/** A Latin, Greek or Cyrillic letter; a Hebrew or Arabic one. */
+/** A character class for Latin, Greek and Cyrillic letters. `UNCASED` is its counterpart for Hebrew and Arabic. */
 export const CASED = String.raw`[A-Za-z\xc0-\xd6\xd8-\u02af\u0391-\u0481\u1e00-\u1eff]`;
 const UNCASED = String.raw`[\u05d0-\u05ea\u0620-\u064a\u0671-\u06d3]`;
 const UNCASED_WORD = /* @__PURE__ */ new RegExp(`${UNCASED}{2}`);
 
-/** Controls that no layout needs. They can carry data, or make a program read another value. */
+/**
+ * Matches direction controls that no layout needs. They can smuggle data, or make a program parse a different value
+ * from the one displayed.
+ */
 const NEEDLESS = /* @__PURE__ */ new RegExp(
   [
-    // Four marks in a row, or an isolate without content.
+    // Four marks in a row, or an empty isolate.
     String.raw`[${MARKS}]{4}|[\u2066-\u2068][${MARKS}]*\u2069`,
-    // Inside a word: "pay<LRM>pal". Hebrew and Arabic do put a prefix directly before an isolate.
+    // Inside a word: "pay<LRM>pal". Hebrew and Arabic legitimately put a prefix directly before an isolate.
     `${CASED}[${COMBINING}]*[${DIRECTION_CONTROLS}]+${CASED}|${UNCASED}[${COMBINING}]*[${MARKS}]+${UNCASED}`,
     // Inside a number: `parseFloat` reads "1<LRM>000" as 1.
     `${DIGIT}[.,]?[${DIRECTION_CONTROLS}]+[.,]?${DIGIT}`,
   ].join("|"),
 );
-/** A mark in a text without digits, or in a lone name: "admin7<LRM>". Only a text with right-to-left letters needs one. */
+/**
+ * Matches a direction mark in text without digits, or in a lone name such as "admin7<LRM>". Such a mark is legitimate
+ * only if the text contains right-to-left letters.
+ */
 const STRAY_MARK = /* @__PURE__ */ new RegExp(
   String.raw`^(?!.*\d).*[${MARKS}]|^[A-Za-z][!-~]*[${MARKS}][!-~${MARKS}]*$`,
   "s",
 );
 const RIGHT_TO_LEFT_LETTER = /* @__PURE__ */ new RegExp(String.raw`(?!\u061c)[${RIGHT_TO_LEFT}]`, "u");
-/** A screen can move such a space to the end of the line, and `drawn` does not. */
+/**
+ * Matches a space before a tab or the end of an isolate. A browser can move such a space to the end of the line, which
+ * `drawn` does not model.
+ */
 const TRAILING_SPACE = /* @__PURE__ */ new RegExp(String.raw`${SPACE}[\t\u2069]`);
 
-/** What continues a number: "1,000", "12-34", "1 000". */
+/** A separator between the digit groups of one number, as in "1,000", "12-34" or "1 000". */
 const SEPARATOR = String.raw`(?:[.,:/'\u066b\u066c\u2019]|${SIGN}|${SPACE}(?=${DIGIT}{3}(?!${DIGIT})))`;
-/** ".50" */
+/** A decimal fraction without an integer part, such as ".50". */
 const FRACTION = `[.,]${DIGIT}+(?!~|${SEPARATOR}?${DIGIT})`;
-/** A number with its signs, such as "-$1,000.50" or "40-"; or a sign alone. */
+/** Matches a number with its sign and currency symbol, such as "-$1,000.50" or "40-", or a lone sign. */
 const AMOUNT = /* @__PURE__ */ new RegExp(
   `(?:${SIGN}${CURRENCY}?)?(?:${FRACTION}|${DIGIT}+(?:${SEPARATOR}${DIGIT}+)*)${SIGN}?|${SIGN}`,
   "g",
 );
-/** The dash in "30–50" is no minus sign, so it is read as "~". */
+/** Matches the dash in a range such as "30–50". It is replaced with "~" so that it is not mistaken for a minus sign. */
 const RANGE_DASH = /* @__PURE__ */ new RegExp(String.raw`(?<=${DIGIT})\u2013(?=${DIGIT})`, "g");
 const DATE = `(?:${DIGIT}{1,2}/){1,2}${DIGIT}{4}`;
 const TIME = `${DIGIT}{1,2}(?::${DIGIT}{2}){1,2}`;
-/** Arabic writes these from right to left: "5/3/2026", and a sign before Arabic digits. */
+/**
+ * Matches amounts whose parts Arabic displays from right to left: a date such as "5/3/2026", or a sign followed by
+ * Arabic digits.
+ */
 const REVERSIBLE = /* @__PURE__ */ new RegExp(String.raw`^(?:${DATE}|${SIGN}[\u0660-\u0669\u066b\u066c]+)$`);
 const SLASH_OR_SIGN = /* @__PURE__ */ new RegExp(`(/|${SIGN})`);
-/** Persian writes a minus, the currency's name, and then the digits. A screen can show that minus beside the digits. */
+/**
+ * Matches the start of a negative Persian price, which is written as a minus, the currency's name and then the digits.
+ * The minus may legitimately be displayed next to the digits.
+ */
 const PERSIAN_PRICE = /* @__PURE__ */ new RegExp(String.raw`\u2212${UNCASED}+${SPACE}?(?=[\u06f0-\u06f9])`, "g");
-/** "5/3/2026, 13:00" has no letter to show that it is Arabic. */
+/**
+ * Matches text that consists only of dates and times, such as "5/3/2026, 13:00". It may be Arabic even though it has no
+ * letter to indicate that.
+ */
 const ONLY_DATES = /* @__PURE__ */ new RegExp(
   String.raw`^${DATE}(?:(?:${SPACE}|[,\u060c\u2013~])+(?:${DATE}|${TIME}))*$`,
 );
-/** What stands between the groups of a phone number or an account number. Every script writes those from left to right. */
+/**
+ * Matches the gap between the digit groups of a phone or account number. Such groups run from left to right in every
+ * script.
+ */
 const GROUP_GAP = /* @__PURE__ */ new RegExp(`^(?:${SPACE}|[()])*$`);
-/** What parts two words so that they are no phrase. */
+/** Matches a character that separates two words into different phrases: a comma, an isolate control or a digit. */
 const PHRASE_END = /* @__PURE__ */ new RegExp(String.raw`[,\u060c\u2066-\u2069]|${DIGIT}`);
 
 type Characters = readonly Character[];
@@ -103,7 +135,7 @@ type Characters = readonly Character[];
 const ONE_DIGIT = /* @__PURE__ */ new RegExp(DIGIT);
 const isDigit = ({ text }: Character): boolean => ONE_DIGIT.test(text);
 const visible = (part: Characters): Character[] => part.filter(({ text }) => !CONTROL.test(text));
-/** One code unit for each character, so that a match's index is a character's. */
+/** Returns a string with one code unit per character, so that match indices are also indices into `part`. */
 const textOf = (part: Characters): string => part.map(({ text }) => text[0]).join("");
 const hasControl = (part: Characters): boolean => part.some(({ text }) => CONTROL.test(text));
 
@@ -112,7 +144,10 @@ interface Amount {
   readonly characters: Characters;
 }
 
-/** Maps each character of an amount to that whole amount. */
+/**
+ * Finds the amounts (numbers with their signs) in `part`, and maps each of their characters to the amount that contains
+ * it.
+ */
 function amountsIn(part: Characters): Map<Character, Amount> {
   const amounts = new Map<Character, Amount>();
   for (const { 0: text, index } of textOf(part).matchAll(AMOUNT)) {
@@ -122,7 +157,10 @@ function amountsIn(part: Characters): Map<Character, Amount> {
   return amounts;
 }
 
-/** A person reads in the direction of the first letter. The screen's direction can differ, and she follows it if most letters do. */
+/**
+ * Returns the direction in which a person would read `part`. This is the layout direction `base` if most letters have
+ * that direction or the text consists only of dates, and otherwise the direction of the first letter.
+ */
 function readingDirection(part: Characters, base: Direction): Direction {
   const all = visible(flat(part));
   const outside = directionsOf(visible(part));
@@ -134,20 +172,23 @@ function readingDirection(part: Characters, base: Direction): Direction {
 interface Swap {
   readonly one: Character;
   readonly next: Character;
-  /** What is written between them. */
+  /** The characters between the two swapped characters, in logical order. */
   readonly between: Characters;
-  /** In which direction the screen shows them. */
+  /** The direction in which the two swapped characters are displayed. */
   readonly direction: Direction;
 }
 
-/** A line or an isolate's content in three orders: as it is written, as it is shown, and as it would be shown without controls. */
+/**
+ * A line, or the content of a bidi isolate, in three orders: as written, as displayed, and as it would be displayed
+ * without its direction controls.
+ */
 class Layouts {
   readonly #part: Characters;
   readonly #reading: Direction;
   readonly #written: Characters;
   readonly #shown: Characters;
   readonly #plain: Characters;
-  /** The start of the outermost isolate around a character. */
+  /** Maps each isolated character to the control that opens its outermost isolate. */
   readonly #isolates = new Map<Character, Character>();
 
   constructor(part: Characters, base: Direction, reading: Direction) {
@@ -159,7 +200,7 @@ class Layouts {
     for (const outer of part) for (const inner of flat(outer.isolated)) this.#isolates.set(inner, outer);
   }
 
-  /** Whether the controls move nothing. */
+  /** Whether the visual order is the same with and without the direction controls. */
   get isUnmoved(): boolean {
     return this.#shown.every((character, at) => character === this.#plain[at]);
   }
@@ -168,7 +209,10 @@ class Layouts {
     return this.#changesAmount() || this.#swapsAmounts() || this.#swapsLetters();
   }
 
-  /** "Pay <RLM>-40" shows "40-", and "Pay 1<RLM>, 00" shows "100". */
+  /**
+   * Returns whether the controls change how an amount reads. For example, "Pay <RLM>-40" displays "40-", and "Pay
+   * 1<RLM>, 00" displays "100".
+   */
   #changesAmount(): boolean {
     const shown = amountsIn(this.#shown);
     const plain = amountsIn(this.#plain);
@@ -185,7 +229,10 @@ class Layouts {
     });
   }
 
-  /** "Pay <RLM>10 50" shows "50 10". A range means the same from either end, and a sign may always stand on the left. */
+  /**
+   * Returns whether the controls misleadingly swap two amounts, as when "Pay <RLM>10 50" displays "50 10". The ends of
+   * a range may be swapped, because it means the same either way, and a sign may always appear on the left.
+   */
   #swapsAmounts(): boolean {
     const amounts = amountsIn(this.#written);
     return this.#swaps([...amounts.keys()]).some(({ one, next, between, direction }) => {
@@ -195,7 +242,10 @@ class Layouts {
     });
   }
 
-  /** "<RLM>Ann <RLM>pays <RLM>Ben" shows "Ben pays Ann". */
+  /**
+   * Returns whether the controls misleadingly reorder letters or words, as when "<RLM>Ann <RLM>pays <RLM>Ben" displays
+   * "Ben pays Ann".
+   */
   #swapsLetters(): boolean {
     return this.#swaps(this.#written.filter(isStrong)).some(({ one, next, between, direction }) => {
       const [own, other] = directionsOf([one, next]);
@@ -203,7 +253,10 @@ class Layouts {
     });
   }
 
-  /** The neighbours in a sequence that the controls swap. Those within one isolate are judged with that isolate. */
+  /**
+   * Returns the adjacent pairs in `sequence` whose visual order the controls reverse. Pairs inside the same isolate are
+   * skipped, because each isolate is checked separately.
+   */
   #swaps(sequence: Characters): Swap[] {
     const all = flat(this.#part);
     const written = positionsIn(all);
@@ -226,30 +279,41 @@ function positionsIn(part: Characters): (character: Character) => number {
   return (character) => positions.get(character) ?? -1;
 }
 
-/** Whether the first word outside the isolates is written from right to left. */
+/** Returns whether the first word outside any bidi isolate is in a right-to-left script. */
 export function beginsRightToLeft(line: string): boolean {
   const outside = visible(parseLine(line.slice(0, LINE_LENGTH_MAX)) ?? []).filter(({ type }) => type !== "NSM");
   const start = outside.findIndex(isStrong);
   return UNCASED_WORD.test(textOf(outside.slice(start, start + 2)));
 }
 
-/** How many characters are laid out for one post. */
+/** The budget for checking the direction controls of one post, measured in characters laid out. */
 const BUDGET = 3_000;
-/** What it costs to read a character without laying it out. A line counts as one character that is laid out. */
+/**
+ * The cost of scanning one character without laying it out, as a fraction of the cost of laying it out. Each line also
+ * costs one unit.
+ */
 const READING_COST = 1 / 5;
-/** What any text costs, however short. Data can have thousands of strings. */
+/**
+ * The fixed budget cost of checking any string, however short, because a data part can contain thousands of strings.
+ */
 const TEXT_COST = 8;
 
 /**
- * Judges the texts of one post. A layout takes far longer than the other rules for text, so they share a budget. Controls that it does not
- * cover count as misleading.
+ * Checks the strings of one post for misleading direction controls. Bidi layout is far slower than the other text
+ * checks, so all the strings share one budget. Once it runs out, any remaining controls count as misleading.
  */
 export class DirectionCheck {
   #budget = BUDGET;
-  /** The shapes in which the controls move nothing. A further line of such a shape needs no layout. */
+  /**
+   * The line shapes (see `shapeOf`) in which the controls are known to reorder nothing. Further lines with one of these
+   * shapes need no layout.
+   */
   readonly #unmoved = new Set<string>();
 
-  /** Whether a text has direction controls that can mislead. It assumes that the text is shown alone, as with `dir="auto"`. */
+  /**
+   * Returns whether `text` contains direction controls that could mislead a reader. Assumes that the text is displayed
+   * on its own, as with `dir="auto"`.
+   */
   misdirects(text: string): boolean {
     if (!CONTROL.test(text)) return false;
     if (NEEDLESS.test(text) || (STRAY_MARK.test(text) && !RIGHT_TO_LEFT_LETTER.test(text))) return true;
@@ -267,12 +331,12 @@ export class DirectionCheck {
     const whole = ([] as Character[]).concat(...lines);
     const all = flat(whole);
     const isolates = all.filter(({ isolated }) => isolated.length > 0);
-    // Nothing can be said of a text that `drawn` cannot lay out.
+    // Text that `drawn` cannot lay out reliably cannot be checked, so it counts as misleading.
     if (all.some(({ type }) => type === "unknown") || isolates.some(({ isolated }) => textOf(isolated).includes("\t")))
       return true;
     const base = baseDirection(whole);
     const reading = readingDirection(whole, base);
-    // A page can take the direction from the whole text, or from each line.
+    // A page can take the base direction from the whole text or from each line, so check both.
     const misleadsAlone = (line: Characters): boolean => {
       if (!hasControl(line)) return false;
       const ownBase = baseDirection(line);

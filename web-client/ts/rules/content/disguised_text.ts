@@ -1,38 +1,47 @@
 /**
- * A person must not sign a text that a program reads differently. This file finds text that a person reads differently from a program.
- * Start at `disguisesIn`.
+ * Detects text that a person and a program would read differently, so that nobody is tricked into signing it. Start at
+ * `disguisesIn`.
  *
- * The rules find the known tricks, and leave ordinary writing alone.
+ * The rules target known tricks and leave ordinary writing alone.
  */
 import { beginsRightToLeft, RIGHT_TO_LEFT } from "./direction.js";
 import { respelt, safeFileName } from "./file_name.js";
 import { TextMarker } from "./hidden.js";
 
-/** A way in which a person can read a post differently from a program. */
+/** A kind of trick that can make a person read a post differently from a program. */
 export type Disguise =
   "hidden-text" | "file-name" | "look-alike" | "swapped-numbers" | "wide-gap" | "foreign-part" | "false-file";
 
-/** A name that puts blanks before its real ending, or a document's ending before a program's. */
+/**
+ * Matches a file name that disguises its real extension, either behind a run of whitespace or behind a document
+ * extension, as in "invoice.pdf.exe".
+ */
 const FALSE_ENDING =
   /\s{3}|\.(?:csv|docx?|gif|jpe?g|mp[34]|pdf|png|pptx?|txt|xlsx?)\s*\.(?:app|bat|cmd|com|exe|hta|html?|jar|js|lnk|msi|ps1|scr|sh|svg|vbs)$/i;
 
-/** Cyrillic, and the Greek letters that look Latin. The others are common in units, such as "μs". */
+/**
+ * A character class for Cyrillic letters and the Greek letters that look Latin. Other Greek letters are excluded
+ * because they are common in units such as "μs".
+ */
 const LIKE_LATIN = String.raw`[\u0400-\u052f\u1c80-\u1c8f\ua640-\ua69fΑΒΕΖΗΙΚΜΝΟΡΤΥΧον]`;
 const MIXED_WORD = new RegExp(`[A-Za-z]${LIKE_LATIN}|${LIKE_LATIN}[A-Za-z]`, "u");
 
-/** With these, two keys can look the same: unusual blanks, direction controls, accents as separate characters, and styled letters. */
+/**
+ * Matches characters that can make two different object keys look identical: unusual spaces, direction controls,
+ * combining accents and styled letters.
+ */
 const KEY_VARIANT =
   // oxlint-disable-next-line no-misleading-character-class -- It looks for single code points.
   /[\xa0\xaa\xb5\xba\u0132-\u0133\u013f-\u0140\u0149\u017f\u01c4-\u01cc\u01f1-\u01f3\u02b0-\u02b8\u02e0-\u02e4\u0300-\u0374\u037e\u0387\u03f2\u03f9\u061c\u0958-\u095f\u1100-\u11ff\u1d2c-\u1dbf\u1f71-\u1f7d\u2000-\u200a\u200e-\u200f\u2011\u2024-\u2026\u202a-\u202f\u205f-\u209f\u2100-\u217f\u2460-\u24ff\u2e80-\u3000\u3099-\u309a\u3250-\u33ff\uf900-\ufdff\ufe30-\uffef\u{1ccd6}-\u{1ccf9}\u{1d400}-\u{1d7ff}\u{1ee00}-\u{1eeff}\u{1f100}-\u{1f1af}\u{1fbf0}-\u{1fbf9}\u{2f800}-\u{2fa1d}]/u;
 
 const RIGHT_TO_LEFT_CHARACTER = new RegExp(`[${RIGHT_TO_LEFT}]`, "u");
 
-/** A separator between two digits keeps them in one number. */
+/** Matches a number, including any separators between its digits. */
 const NUMBER = /\d+(?:[.,:/]\d+)*/g;
 
 /**
- * Whether a line of mostly Latin letters has numbers after a right-to-left character. A screen draws those in reverse order, which a
- * reader expects only if the line begins with a right-to-left word.
+ * Returns whether a mostly Latin line has two or more numbers following a right-to-left character. Such numbers are
+ * displayed in reverse order, which a reader expects only if the line starts with a right-to-left word.
  */
 function swapsNumbers(line: string): boolean {
   if (!/[a-z]/i.test(line) || !/\d/.test(line)) return false;
@@ -44,7 +53,10 @@ function swapsNumbers(line: string): boolean {
   );
 }
 
-/** Collects the keys of a value, and its other strings. A generator would pass each through every level of deep data. */
+/**
+ * Recursively collects a JSON value's object keys into `keys` and its string values into `others`. This is not a
+ * generator because each string would be re-yielded at every level of deeply nested data.
+ */
 function collectStrings(value: unknown, keys: Set<string>, others: Set<string>): void {
   if (typeof value === "string") others.add(value);
   if (typeof value !== "object" || value === null) return;
@@ -52,13 +64,16 @@ function collectStrings(value: unknown, keys: Set<string>, others: Set<string>):
   for (const member of Array.isArray(value) ? value : Object.values(value)) collectStrings(member, keys, others);
 }
 
-/** A Persian word or an emoji loses its joiners when the file is saved, and that misleads nobody. */
+/**
+ * Returns whether a file name is deceptive: it would change significantly when saved, disguises its extension, or
+ * contains hidden text. Persian words and emoji lose their joiners on saving, but that misleads nobody and is ignored.
+ */
 function isFalseName(name: string, marker: TextMarker): boolean {
   const plain = name.replace(/\u200c|\u200d|\ufe0f/g, "");
   return respelt(plain) !== safeFileName(plain) || FALSE_ENDING.test(plain) || marker.hasHidden(name);
 }
 
-/** Names each disguise in a JSON value and in the names of its files. */
+/** Returns the kinds of disguise found in a JSON value and in the given file names. */
 export function disguisesIn(
   value: unknown,
   files: readonly { readonly name: string }[] = [],

@@ -1,33 +1,47 @@
 /**
- * People and models write `**https://example.org/offer**`, although the chat shows no Markdown. The closing marks are not part of that
- * URL, but a real URL can also end in `_` or `*`. So a mark ends a URL only if the same mark was opened before it.
+ * Separates a URL from the Markdown emphasis around it. People and models write `**https://example.org/offer**` even
+ * though the chat does not render Markdown. The closing delimiter is not part of that URL, but a real URL can also end
+ * in `_` or `*`, so a delimiter ends a URL only if a matching one was opened before it.
  */
 
 const MARK_OR_NEWLINE = /([*_~|])\1*|\n/g;
-/** Also matches `__init__` and the double star of a glob, but does not capture them, so they close nothing. */
+/**
+ * Captures a run of emphasis delimiters inside a URL. `__init__` and a glob's double star are matched but not captured,
+ * so they never close emphasis.
+ */
 const MARK_IN_URL = /__[a-z]\w*?__|\/\*\*\/|(([*_~|])\2*)/g;
 
-/** These marks are rare in words and URLs, so they open and close anywhere, and can span lines. */
+/**
+ * Matches the strong emphasis and strikethrough delimiters. They are rare in words and URLs, so they may open and close
+ * anywhere and can span lines.
+ */
 const STRONG = /^(?:\*\*|~~)/;
 
-// Other marks open only at the start of a word, unlike those in `snake_case` and `^_^`. Chinese and Japanese have no blanks.
+// Other delimiters open only at the start of a word, which rules out `snake_case` and `^_^`. Chinese and Japanese
+// characters count as word boundaries because those scripts do not use spaces.
 const BEFORE_OPENING = /[\s\p{Ps}\p{Pi}"':—*_~|\u3000-\u9fff\uff00-\uffef]/u;
 const AFTER_OPENING = /[\p{L}\p{N}\p{Ps}\p{Pi}`*_~|]/u;
 
-/** A mark and more of the URL, as in `/web/*.html` and `/wiki/東京_大学`. A possessive "'s" does not count. */
+/**
+ * Matches an emphasis delimiter that is followed by more of the URL, as in `/web/*.html` and `/wiki/東京_大学`. A
+ * possessive "'s" does not count as part of the URL.
+ */
 const INSIDE_URL = /^_\p{L}|^(?![\W_]*'s\b)[!-~]*?[\p{LC}\p{N}]/u;
 
-// These two limits bound the work for a hostile text.
+// These two limits bound the work that hostile text can cause.
 const DEPTH_MAX = 4;
 const LOOKAHEAD_LENGTH_MAX = 8;
 
-/** `next` is undefined if the URL itself follows the mark. */
+/**
+ * Returns whether the delimiter `mark` can open emphasis between the characters `previous` and `next`. `next` is
+ * `undefined` if the URL directly follows the delimiter.
+ */
 function canOpen(previous: string, mark: string, next: string | undefined): boolean {
   if (next === undefined) return true;
   return STRONG.test(mark) ? /\S/.test(next) : BEFORE_OPENING.test(previous) && AFTER_OPENING.test(next);
 }
 
-/** Returns the marks that are still open at the end of `text`, outermost first. */
+/** Returns the emphasis delimiters that are still open at the end of `text`, outermost first. */
 function openMarks(text: string): string[] {
   let open: string[] = [];
   for (const { 0: mark, index } of text.matchAll(MARK_OR_NEWLINE)) {
@@ -40,7 +54,10 @@ function openMarks(text: string): string[] {
   return open;
 }
 
-/** Cuts `word` where `mark` is closed. In a longer run of that character, only the end is the closing mark. */
+/**
+ * Truncates `word` at the delimiter that closes `mark`, if there is one. In a longer run of the delimiter character,
+ * only the end of the run closes the emphasis.
+ */
 function cutAtClosing(word: string, mark: string): string {
   for (const { 1: run, index } of word.matchAll(MARK_IN_URL)) {
     if (!run?.endsWith(mark)) continue;
@@ -51,7 +68,10 @@ function cutAtClosing(word: string, mark: string): string {
   return word;
 }
 
-/** Returns the part of `word` that precedes any backtick and is inside all emphasis. `before` is the text that precedes the word. */
+/**
+ * Truncates `word` at its first backtick, and at any delimiter that closes emphasis opened in `before`, the text that
+ * precedes the word.
+ */
 export function insideEmphasis(word: string, before: string): string {
   return openMarks(before).reduce(cutAtClosing, word.replace(/`.*/, ""));
 }

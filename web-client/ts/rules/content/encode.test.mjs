@@ -1,4 +1,4 @@
-// `send` signs exactly the content it was given, or refuses it and names the place.
+// Tests that `send` signs exactly the content it was given, or rejects it with the path of the invalid value.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";

@@ -1,26 +1,32 @@
 /**
- * `JSON.stringify` silently writes a `Map` or a promise as `{}`, and that would be signed. So this file writes a post's content as JSON
- * text, and refuses what JSON cannot express. Each property is read once, so a getter or a Proxy can not change a value after it was
- * checked.
+ * Serialises a post's content as JSON, rejecting anything that JSON cannot represent. `JSON.stringify` would silently
+ * turn a `Map` or a promise into `{}`, which would then be signed. Each property is read only once, so a getter or a
+ * Proxy cannot change a value after it has been checked.
  */
 import { ConclaveError } from "../errors.js";
 import { isWellFormed } from "../util/unicode.js";
 
-/** The most bytes of a post's content as canonical JSON, as in `crates/conversation/src/values/bounds.rs`. */
+/**
+ * The maximum size of a post's content, in bytes of canonical JSON. Mirrors `crates/conversation/src/values/bounds.rs`.
+ */
 export const CONTENT_BYTES_MAX = 32_768;
 
-// The wasm module checks the exact limits. These two only bound the work here, so they refuse nothing that it accepts:
-// each value takes at least one byte, and the module allows 64 levels.
+// The wasm module enforces the exact limits. These two only bound the work done here, and reject nothing that the
+// module accepts: each value takes at least one byte, and the module allows 64 levels of nesting.
 const VALUES_MAX = CONTENT_BYTES_MAX;
 const DEPTH_MAX = 100;
 
-/** From here on, JSON text has an exponent, and no reader takes the number for an exact whole one. */
+/**
+ * The magnitude from which `JSON.stringify` uses exponent notation, so that no reader mistakes the number for an exact
+ * integer.
+ */
 const EXPONENT_FROM = 1e21;
 
 /**
- * The content as JSON text. The wasm module checks the fields of each part.
+ * Serialises a post's content as JSON. The fields of each part are validated later, by the wasm module.
  *
- * @throws {@link client!ConclaveError ConclaveError} `content-invalid`. The message names the path, such as `content[0].value.when`.
+ * @throws {@link client!ConclaveError ConclaveError} `content-invalid`. The message includes the path of the invalid
+ *   value, such as `content[0].value.when`.
  */
 export function encodeContent(content: unknown): string {
   const parents = new Set<object>();
@@ -67,7 +73,7 @@ export function encodeContent(content: unknown): string {
   const writeObject = (object: object, parent: string): string => {
     const members = Object.keys(object).map((key) => {
       const path = pathOf(parent, key);
-      // A receiver that copies the object by assignment would lose this member and get a prototype instead.
+      // A receiver that copies the object by assignment would lose this property and set the copy's prototype instead.
       if (key === "__proto__") throw invalid(path, "is not allowed as a key");
       return `${writeScalar(key, path)}:${write(() => Reflect.get(object, key), path)}`;
     });
@@ -87,13 +93,17 @@ function writeScalar(value: unknown, path: string): string {
     Math.abs(value) > Number.MAX_SAFE_INTEGER &&
     Math.abs(value) < EXPONENT_FROM
   ) {
-    // It is usually an id that was rounded when it was parsed. Even 2 ** 60 would be signed with other digits than its own.
+    // An integer this large is usually an id that was rounded during parsing. Even 2 ** 60, which is exact, would be
+    // serialised and signed with the wrong digits.
     throw invalid(path, `is a whole number beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
   }
   return JSON.stringify(value);
 }
 
-/** Whether an object inherits no data. Another frame has another `Object.prototype`, so that is recognised by its shape. */
+/**
+ * Returns whether `value` is a plain object, with no inherited data. Objects from another frame have a different
+ * `Object.prototype`, so the prototype is recognised by its shape rather than its identity.
+ */
 export function isPlain(value: object): boolean {
   const prototype = Reflect.getPrototypeOf(value);
   return (

@@ -1,25 +1,28 @@
 /**
- * `JSON.parse` rounds a long number and drops a repeated key, and nobody should sign a value that its author did not write. So this file
- * compares a JSON text with the value that it is parsed to.
+ * Compares JSON text with the value that it parses to. `JSON.parse` rounds long numbers and drops duplicate keys, and
+ * nobody should sign a value that differs from what its author wrote.
  */
 
-/** A string, a number, or a character of the structure. It is only used on valid JSON. */
+/** Matches a JSON string, number, bracket, brace or comma. Assumes that the input is valid JSON. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|[{}[\],]/g;
 
 /** A place where the parsed value differs from the JSON text. */
 export interface JsonDifference {
-  /** The keys and indexes that lead to the value. */
+  /** The keys and array indices that lead to the value. */
   readonly path: readonly (string | number)[];
-  /** For example `occurs twice`. */
+  /** A description of the difference, such as `occurs twice`. */
   readonly problem: string;
 }
 
 /**
- * Finds where `JSON.parse` would silently change a text: a key that occurs twice or is `__proto__`, and a number that it rounds.
- * Refuse such a text before you sign its value. `json` must be valid JSON.
+ * Yields each place where parsing `json` would silently lose information: a duplicate key, a `__proto__` key, or a
+ * number that `JSON.parse` rounds. Reject such text before you sign its value. `json` must be valid JSON.
  */
 export function* jsonDifferences(json: string): Iterable<JsonDifference> {
-  /** The open containers. An array has an index as its `step`, and an object has `keys`. */
+  /**
+   * The stack of open containers. `step` is the current array index or object key, and `keys` holds the keys seen so
+   * far in an object.
+   */
   const open: { step: string | number; keys?: Set<string> }[] = [];
   const here = (problem: string): JsonDifference => ({ path: open.map(({ step }) => step), problem });
   let previous = "";
@@ -36,7 +39,7 @@ export function* jsonDifferences(json: string): Iterable<JsonDifference> {
     } else if (container?.keys !== undefined && (previous === "{" || previous === ",")) {
       const key = (container.step = JSON.parse(token) as string);
       if (container.keys.has(key)) yield here("occurs twice");
-      // Code that copies an object drops this key, as the MCP library does.
+      // Code that copies an object, such as the MCP library, drops this key.
       if (key === "__proto__") yield here("is not allowed as a key");
       container.keys.add(key);
     }
@@ -44,7 +47,10 @@ export function* jsonDifferences(json: string): Iterable<JsonDifference> {
   }
 }
 
-/** One text for all spellings of a number's size: `1.50` and `15e-1` both give `15e1`, which stands for 0.15 × 10. */
+/**
+ * Returns a canonical form of a number's magnitude, so that different spellings compare equal. `1.50` and `15e-1` both
+ * become `15e1`, meaning 0.15 × 10.
+ */
 function decimal(number: string): string {
   const [, whole = "", fraction = "", exponent = "0"] = /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(number) ?? [];
   if (whole === "") return number;

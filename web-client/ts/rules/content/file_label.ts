@@ -1,4 +1,7 @@
-/** A blob may lack a name or have an invalid type, and a post needs both. This file reads what a post says about a file out of a blob. */
+/**
+ * Derives a file's metadata for a post from a `Blob`. A post needs both a name and a valid media type, and a blob may
+ * have neither.
+ */
 import { ConclaveError } from "../errors.js";
 import { describeError } from "../util/foreign_error.js";
 import { isMediaType } from "./fields.js";
@@ -8,7 +11,10 @@ import type { Bytes } from "../util/bytes.js";
 
 export const UNKNOWN_TYPE = "application/octet-stream";
 
-/** The name and the type that a post gives a file. Readers mark a name that they must change, so an honest author changes it first. */
+/**
+ * Returns the name and media type under which a blob is attached to a post. The default name is sanitised, because
+ * recipients show a warning for a name that they have to sanitise themselves.
+ */
 export function labelOf(
   blob: Blob,
   name = safeFileName((blob as Partial<File>).name || ""),
@@ -16,7 +22,11 @@ export function labelOf(
   return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
 }
 
-/** Reads a file into memory. @throws {@link client!ConclaveError ConclaveError} `invalid-options` */
+/**
+ * Reads a file into memory.
+ *
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-options` if the file cannot be read.
+ */
 export async function bytesOf(blob: Blob): Promise<Bytes> {
   try {
     return new Uint8Array(await blob.arrayBuffer());

@@ -1,4 +1,4 @@
-// A file has one name, which is shown and saved.
+// Tests that a file is displayed and saved under the same name.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,22 +1,34 @@
 /**
- * The name of a received file is whatever its author wrote, such as `../x`. This file makes the one name under which the file is shown
- * and saved. Start at `safeFileName`.
+ * Sanitises the name of a received file, which can be anything that its author chose, such as `../x`. The same
+ * sanitised name is used to display the file and to save it. Start at `safeFileName`.
  */
 import { DIRECTION_CONTROLS } from "./direction.js";
 import { INVISIBLE } from "./hidden.js";
 
-/** Controls, invisible characters, and those that a file system or a shell's redirection treats specially. */
+/**
+ * Matches control characters, invisible characters, and characters that are special to a file system or in shell
+ * redirection.
+ */
 const UNSAFE = /* @__PURE__ */ new RegExp(`[${INVISIBLE}${DIRECTION_CONTROLS}\t\n\r<>:"|?*]`, "gu");
-/** Without the lookbehind, a long run of dots inside a name would take quadratic time. */
+/**
+ * Matches leading and trailing dots and whitespace. Without the lookbehind, a long run of dots inside a name would take
+ * quadratic time.
+ */
 const LOOSE_ENDS = /^[.\s]+|(?<![.\s])[.\s]+$/g;
 const WINDOWS_DEVICE = /^(?=(?:con|conin\$|conout\$|clock\$|prn|aux|nul|(?:com|lpt)[\d¹²³]) *(?:\.|$))/i;
 
-/** File systems allow 255. A browser needs room for " (1)" and ".crdownload", or it cuts the name itself. */
+/**
+ * The maximum length of a file name, in bytes. File systems allow 255, but a browser needs space for " (1)" and
+ * ".crdownload", or it truncates the name itself.
+ */
 const NAME_BYTES_MAX = 230;
-/** How many characters at the end of a long name are kept. */
+/** The number of trailing characters that are kept when a long name is shortened. */
 const ENDING_LENGTH = 24;
 
-/** Makes the harmless changes that a browser would make when it saves a file, and drops the accents that would be drawn outside the line. */
+/**
+ * Applies the harmless changes that a browser would make to a file name on saving, and drops stacked accents that would
+ * overflow the line.
+ */
 export const respelt = (name: string): string =>
   name
     .replace(/[ \xa0\u1680\u2000-\u200a\u202f\u205f\u3000]+/g, " ")
@@ -24,7 +36,10 @@ export const respelt = (name: string): string =>
     .replace(/\.(?:desktop|lnk|local|scf|url)$/i, "$&.download")
     .replace(/(\p{M}{8})\p{M}+/gu, "$1");
 
-/** Cuts in the middle, because the ending decides which program opens the file. */
+/**
+ * Shortens an overlong file name by removing its middle. The end is kept because the extension determines which program
+ * opens the file.
+ */
 function fitted(name: string): string {
   const encoder = new TextEncoder();
   if (encoder.encode(name).length <= NAME_BYTES_MAX) return name;
@@ -34,10 +49,12 @@ function fitted(name: string): string {
 }
 
 /**
- * Returns the name to show for a file, and to save it under. It has no folders, no hidden characters, and no dots or spaces at its ends.
- * A name of more than 230 bytes loses its middle. Show it whole and with `dir="ltr"`, so that its extension stands at its end.
+ * Returns a safe name under which to display and save a file. It contains no folders, no hidden characters, and no
+ * leading or trailing dots or spaces. A name longer than 230 bytes is shortened in the middle. Display it in full and
+ * with `dir="ltr"`, so that the extension appears at the end.
  *
- * The extension is still the author's choice, and so is a clash with your own files: save into a folder that is only for received files.
+ * The author still chooses the extension, and can pick a name that collides with one of your own files, so save into a
+ * folder reserved for received files.
  *
  * @example
  * ```ts

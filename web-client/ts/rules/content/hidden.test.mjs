@@ -1,4 +1,4 @@
-// Which characters are marked, because a reader would not see them.
+// Tests which characters are flagged as invisible to a reader.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

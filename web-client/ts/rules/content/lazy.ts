@@ -1,7 +1,10 @@
-/** Parsed, 32 KB of nested objects take 600 KB. A Durable Object has no room for hundreds of such posts, so it keeps their text. */
+/**
+ * Keeps a post's content as JSON text until it is needed. 32 KB of nested objects take 600 KB once parsed, and a
+ * Durable Object does not have the memory for hundreds of such posts.
+ */
 import type { Content } from "../types.js";
 
-/** Returns a post that parses its content from `json` at each use. */
+/** Returns a copy of `post` whose `content` is parsed from `json` on every access. */
 export function withLazyContent<Post extends object>(post: Post, json: string): Post & { readonly content: Content } {
   return {
     ...post,

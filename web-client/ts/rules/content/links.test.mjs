@@ -1,4 +1,4 @@
-// Which pieces of a text are links.
+// Tests which parts of a text become links.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { textBlocks } from "./blocks.ts";
 import { markHidden } from "./hidden.ts";
 import { linkedBlocks, LINKS_MAX } from "./links.ts";
 
-/** Also checks that linking changes neither the text nor its blocks. */
+/** Returns the links in a text, and asserts that linking changes neither the text nor its split into blocks. */
 function linksOf(written) {
   const shown = markHidden(written);
   const blocks = linkedBlocks(shown, LINKS_MAX);

@@ -1,19 +1,22 @@
 /**
- * A link in a post must lead where its reader thinks. So its text is always its whole URL, and a URL that could be misread stays plain
- * text. This file finds the links in a text that is ready to show. Start at `linkedBlocks`.
+ * Finds the links in display-ready text. A link must lead where the reader expects, so its text is always its full URL,
+ * and a URL that could be misread stays plain text. Start at `linkedBlocks`.
  */
 import { textBlocks } from "./blocks.js";
 import { RIGHT_TO_LEFT } from "./direction.js";
 import { insideEmphasis } from "./emphasis.js";
 import { leadingUrl } from "./linkify.js";
 
-/** How many URLs of one post are looked at. Each link is an element, and a post has room for 3,000. */
+/**
+ * The maximum number of URLs per post that can become links. Each link is a DOM element, and a post could contain
+ * 3,000.
+ */
 export const LINKS_MAX = 128;
 const URL_LENGTH_MAX = 2_000;
-/** How far before a URL its emphasis can open. */
+/** How many characters before a URL are searched for an opening emphasis delimiter. */
 const LOOKBEHIND_LENGTH_MAX = 500;
 
-/** A piece of a text. If it is a link, its text is also its target. */
+/** A run of plain text, or a link whose text is also its target. */
 export interface TextRun {
   readonly text: string;
   readonly isLink: boolean;
@@ -24,24 +27,40 @@ interface Span {
   readonly end: number;
 }
 
-/** The spaces in which a reader may see no gap: the narrow ones, and the Ogham space, which is drawn as a dash. */
+/**
+ * Space characters that a reader may not see as a gap: the narrow spaces, and the Ogham space, which is displayed as a
+ * dash.
+ */
 const THIN = String.raw`\u1680\u2006\u2008-\u200a\u202f\u205f`;
 
-/** From a scheme to the next visible blank, or to the punctuation of the scripts that have no blanks. */
+/**
+ * Matches a possible URL, from its scheme to the next visible space, or to a comma or full stop in scripts that do not
+ * use spaces.
+ */
 const CANDIDATE = /* @__PURE__ */ new RegExp(String.raw`(?<![a-z\d])https?://(?:[^\s、。，]|[${THIN}])+`, "gi");
 /**
- * What visibly ends a URL even if a word follows: a bracket, a quote, wide punctuation or East Asian text, after any closing marks.
- * This is an allowlist, because too many characters are invisible or resemble a dot or a hyphen.
+ * Matches text that visibly ends a URL even if a word follows: a bracket, a quote, full-width punctuation or East Asian
+ * text, after any closing emphasis or punctuation. This is an allowlist because too many characters are invisible or
+ * resemble a dot or a hyphen.
  */
 const CLEAR_END =
   /^[*_~|`.:;!?]*[,"'<>—…！？：；\p{Ps}\p{Pe}\p{Pi}\p{Pf}\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}]/u;
-/** "https://bank.example@evil.example" names a user, and not the bank. "⟨" begins the note for a hidden character. */
+/**
+ * Matches a URL with a user name that can pose as the host, as in "https://bank.example@evil.example", or with "⟨",
+ * which starts the placeholder for a hidden character.
+ */
 const DISGUISED = /^https?:\/\/[^/?#]*@|⟨/i;
-/** Right-to-left letters can move a path to where the host should be. A browser reads a backslash as a slash. */
+/**
+ * Matches characters that make a URL easy to misread. Right-to-left letters can move the path to where the host should
+ * be, ignorable characters are invisible, and browsers treat a backslash as a slash.
+ */
 const MISREAD = /* @__PURE__ */ new RegExp(String.raw`[${RIGHT_TO_LEFT}\p{DI}\\]`, "u");
 const ASCII_HOST = /^https?:\/\/([a-z\d.-]+|\[[a-f\d:]+\])(?:[:/?#]|$)/i;
 
-/** A browser respells a host with a Cyrillic "а", or one such as "0x7f.1". */
+/**
+ * Returns whether a browser would open exactly the host that is written in `url`. Browsers rewrite some hosts, such as
+ * "0x7f.1" or one with a Cyrillic "а".
+ */
 function leadsToWrittenHost(url: string): boolean {
   try {
     return new URL(url).hostname === ASCII_HOST.exec(url)?.[1]?.toLowerCase();
@@ -51,7 +70,7 @@ function leadsToWrittenHost(url: string): boolean {
   }
 }
 
-/** Whether a reader could take `rest`, which follows a link without a visible blank, for more of its URL. */
+/** Returns whether a reader could mistake `rest`, which follows a link without a visible space, for part of its URL. */
 function continuesUrl(rest: string): boolean {
   return /[\p{L}\p{N}]/u.test(rest) && !CLEAR_END.test(rest);
 }
@@ -68,7 +87,10 @@ function linksIn(text: string, limit: number): Span[] {
   });
 }
 
-/** Returns the runs of each of a text's `textBlocks`. Only the first `limit` URLs can be links, and none that a block's end cuts. */
+/**
+ * Splits `text` into blocks with `textBlocks`, and each block into runs of links and plain text. Only the first `limit`
+ * URLs can become links, and a URL that crosses a block boundary stays plain text.
+ */
 export function linkedBlocks(text: string, limit: number): TextRun[][] {
   const links = linksIn(text, limit);
   let at = 0;

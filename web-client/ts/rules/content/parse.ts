@@ -1,4 +1,7 @@
-/** An invalid content should fail before its files are uploaded, or it is queued. This file checks one before an endpoint sees it. */
+/**
+ * Validates content before it reaches an endpoint, so that invalid content fails before its files are uploaded or the
+ * post is queued.
+ */
 import { ConclaveError } from "../errors.js";
 import type { Content } from "../types.js";
 import { encodeContent } from "./encode.js";
@@ -9,11 +12,11 @@ const isPart = (part: unknown): boolean =>
   Object.keys(part).length === 2 &&
   (part["type"] === "text" ? typeof part["text"] === "string" : part["type"] === "data" && "value" in part);
 
-/** Whether a value is a list of at least one part. */
+/** Returns whether a value is a non-empty array of content parts. */
 const isContent = (value: unknown): value is Content => Array.isArray(value) && value.length > 0 && value.every(isPart);
 
 /**
- * Returns a copy of what an app wants to send.
+ * Validates the content that an app wants to send, and returns a deep copy of it. A string becomes a single text part.
  *
  * @throws {@link client!ConclaveError ConclaveError} `content-invalid`
  */

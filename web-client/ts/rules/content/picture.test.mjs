@@ -1,11 +1,11 @@
-// Which bytes a browser may decode as a picture.
+// Tests which files a browser is allowed to decode as a picture.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PICTURES } from "../../../../tests/support/pictures.mjs";
 import { checkPicture, PICTURE_MAX } from "./picture.ts";
 
-/** Joins bytes that are written in hexadecimal. */
+/** Runs `checkPicture` on the concatenation of the given hexadecimal strings. */
 const check = (...pieces) => checkPicture(Buffer.from(pieces.join("").replaceAll(" ", ""), "hex"));
 const number = (value, bytes) => value.toString(16).padStart(2 * bytes, "0");
 const ascii = (text) => Buffer.from(text).toString("hex");

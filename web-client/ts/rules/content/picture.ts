@@ -1,23 +1,27 @@
 /**
- * A file's name and type are its author's words, and a few bytes can unpack to gigabytes. So the bytes alone decide whether a file is
- * shown as a picture, before a browser decodes them. Start at `checkPicture`.
+ * Decides from a file's bytes alone, before the browser decodes them, whether it is shown as a picture. The file's name
+ * and type are only its author's claims, and a few bytes can decompress to gigabytes. Start at `checkPicture`.
  *
- * `image-dimensions` reads the format and the size. The other functions refuse the files in which a decoder would find another picture.
+ * `image-dimensions` reads the format and dimensions. The other functions reject files in which a decoder could find a
+ * different picture.
  */
 import { imageDimensionsFromData } from "image-dimensions";
 
-/** A phone's photo of 50 megapixels fits. Decoding takes four bytes for each pixel. */
+/**
+ * The size limits for a picture, which allow for a 50-megapixel phone photo. A decoded picture takes four bytes per
+ * pixel.
+ */
 export const PICTURE_MAX = { bytes: 16 << 20, pixels: 52_000_000, side: 16_384 };
 
-/** What the bytes of a file are. */
+/** The result of checking whether a file's bytes are a picture that is safe to decode. */
 export type PictureCheck =
   /** A PNG, JPEG, GIF or WebP within the limits. */
   | "picture"
-  /** One of those, with more than 16 MiB, 52 million pixels, or 16,384 pixels on a side. */
+  /** A PNG, JPEG, GIF or WebP that exceeds 16 MiB, 52 million pixels, or 16,384 pixels on a side. */
   | "too-large"
-  /** One of those that is broken, or that two decoders could read differently. */
+  /** A PNG, JPEG, GIF or WebP that is corrupt, or that two decoders could read differently. */
   | "damaged"
-  /** Any other file, also an SVG. */
+  /** Any other file, including SVG. */
   | "no-picture";
 
 interface Size {
@@ -27,13 +31,16 @@ interface Size {
 
 const GIF = { flagsAt: 10, headerBytes: 13, hasPalette: 0x80, extension: 0x21, frame: 0x2c };
 
-/** A browser enlarges a GIF to hold its first frame, which is the only one that is drawn. */
+/**
+ * Returns whether a GIF's first frame, the only one that is shown, fits within the declared size. Browsers enlarge a
+ * GIF to fit that frame.
+ */
 function firstFrameFits(gif: DataView, { width, height }: Size): boolean {
   const flags = gif.getUint8(GIF.flagsAt);
   const colours = flags & GIF.hasPalette ? 2 << (flags & 7) : 0;
   let at = GIF.headerBytes + 3 * colours;
   while (gif.getUint8(at) === GIF.extension) {
-    // A label follows, and then blocks that begin with their length, up to an empty one.
+    // Skip the extension's introducer and label, then its length-prefixed blocks up to the empty terminator.
     at += 2;
     while (gif.getUint8(at) > 0) at += 1 + gif.getUint8(at);
     at += 1;
@@ -47,7 +54,10 @@ const JPEG = { prefix: 0xff, startOfScan: 0xda };
 const hasLength = (marker: number): boolean => marker >= 0xc0 && (marker < 0xd0 || marker > 0xd9);
 const isFrameHeader = (marker: number): boolean => marker >> 4 === 0xc && ![0xc4, 0xc8, 0xcc].includes(marker);
 
-/** The library reads a length after markers that have none. It would then jump over the header that a decoder uses. */
+/**
+ * Returns whether a JPEG has exactly one frame header, and no marker without a length field, before its first scan.
+ * `image-dimensions` reads a length even after such markers, so it could skip the header that a decoder uses.
+ */
 function hasOneFrameHeader(jpeg: DataView): boolean {
   let headers = 0;
   for (let at = 2; ; at += 2 + jpeg.getUint16(at + 2)) {
@@ -62,7 +72,10 @@ function hasOneFrameHeader(jpeg: DataView): boolean {
 
 const PNG = { signatureBytes: 8, chunkOverhead: 12, IDAT: 0x49444154, acTL: 0x6163544c, fcTL: 0x6663544c };
 
-/** An animated PNG can have a still picture that is none of its frames. Some programs would show that, and others the first frame. */
+/**
+ * Returns whether all decoders show the same first image for a PNG. An animated PNG can have a still image that is not
+ * one of its frames, in which case some programs show that image and others the first frame.
+ */
 function hasOneFirstFrame(png: DataView): boolean {
   let isAnimated = false;
   for (let at = PNG.signatureBytes; ; at += PNG.chunkOverhead + png.getUint32(at)) {
@@ -77,14 +90,17 @@ const IS_UNAMBIGUOUS: Partial<Record<string, (file: DataView, size: Size) => boo
   png: hasOneFirstFrame,
   jpeg: hasOneFrameHeader,
   gif: firstFrameFits,
-  // Its decoder refuses a frame that is larger than the header says.
+  // No check is needed, because the WebP decoder rejects a frame that is larger than the header declares.
   webp: () => true,
 };
 
-/** The library also parses AVIF and HEIC, which are never shown. It would take seconds, and 800 MB, for a file of nothing but their tables. */
+/**
+ * Matches the file signatures of the supported formats. It keeps AVIF and HEIC, which are never shown, away from
+ * `image-dimensions`, which would take seconds and 800 MB to parse a file consisting only of their tables.
+ */
 const SIGNATURE = /^(?:\x89PNG\r\n|\xff\xd8\xff|GIF8|RIFF)/;
 
-/** Says whether a browser may decode these bytes. */
+/** Checks whether a file's bytes are a picture that a browser can safely decode. */
 export function checkPicture(bytes: Uint8Array): PictureCheck {
   if (!SIGNATURE.test(String.fromCharCode(...bytes.subarray(0, 6)))) return "no-picture";
   try {
@@ -97,7 +113,7 @@ export function checkPicture(bytes: Uint8Array): PictureCheck {
     const file = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     return pixels > 0 && isUnambiguous(file, header) ? "picture" : "damaged";
   } catch {
-    // Expected: a RangeError, for a file that ends inside its headers.
+    // Expected: a RangeError, for a file that is truncated within its headers.
     return "damaged";
   }
 }

@@ -1,79 +1,90 @@
 /**
- * A post's content is a list of parts, and every reader must give them the same meaning. This file reads the data parts that Conclave's own
- * programs write. Start at `readContent`.
+ * Parses the data parts that Conclave's own programs write, so that every reader interprets a post's content the same
+ * way. Start at `readContent`.
  *
- * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
+ * A part is recognised only if it has exactly the expected form and position. Otherwise a post could carry text that
+ * one reader shows and another omits.
  */
 import type { Content, ContentPart, JsonValue } from "../types.js";
 import { FILE_BYTES_MAX, type Form, hasForm, is32Bytes, isMediaType, isSha256, isTime, matching } from "./fields.js";
 import { isObject } from "./json.js";
 
-/** The most hashes that `announced` and `meanwhile` hold together. */
+/** The maximum combined number of hashes in a context's `announced` and `meanwhile` lists. */
 export const LISTED_POSTS_MAX = 64;
 
 /**
- * The last part of a post, in which its author signs which posts had reached them. Nobody else vouches for it.
+ * The last part of a post, in which the author states which posts had reached them. The author signs the statement, but
+ * nobody else vouches for it.
  *
- * A post has *reached* a person once any part of it has been on their screen, or it was marked as read. For a program,
- * every post up to the one that it answers counts.
+ * A post has *reached* a person once any part of it has been on their screen or it has been marked as read. For a
+ * program, every post up to the one that it is replying to counts as reached.
  *
- * `announced` and `meanwhile` together hold at most 64 hashes, all different. A signed context omits an empty list.
+ * `announced` and `meanwhile` together hold at most 64 hashes, with no duplicates. Empty lists are omitted from a
+ * signed context.
  */
 export interface PostContext {
-  /** The date that the author gives the post, in milliseconds since the epoch. It can be false. */
+  /**
+   * The time at which the author claims to have written the post, in milliseconds since the epoch. It is not verified.
+   */
   readonly at: number;
   /**
-   * The `hash` of a **certified** post up to which every post had reached the author, or `null`. That is normally the
-   * last such post of another member. It must be certified, because posts above an uncertified one can be replaced.
+   * The `hash` of a **certified** post such that it and all earlier posts had reached the author, or `null`. This is
+   * normally the latest such post by another member. It must be certified, because the posts before an uncertified one
+   * can still be replaced.
    *
-   * Take it when the user starts typing. Otherwise a post that arrives just before the Enter key counts as reached.
+   * Capture it when the user starts typing. Otherwise a post that arrives just before they press Enter counts as
+   * reached.
    */
   readonly after: string | null;
   /**
-   * The hashes of the other members' uncertified posts that had reached the author, in the order in which they were
-   * shown. A view's `send` writes this.
+   * The hashes of other members' uncertified posts that had reached the author, in the order in which they were shown.
+   * A view's `send` fills this in.
    */
   readonly announced?: readonly string[];
   /**
-   * The hashes of all other uncertified posts of other members that the view had shown, for example because they
-   * arrived while the author was typing. A view's `send` writes this.
+   * The hashes of other members' uncertified posts that the view had shown but that are not in `announced`, for example
+   * because they arrived while the author was typing. A view's `send` fills this in.
    */
   readonly meanwhile?: readonly string[];
   /**
-   * Replaces both lists if uncertified posts changed after they were shown, or if there are too many to list. A view's
-   * `send` writes this.
+   * Set instead of `announced` and `meanwhile` if uncertified posts changed after they were shown, or if there are too
+   * many to list. A view's `send` fills this in.
    */
   readonly otherPosts?: true;
-  /** The `hash` of the post that this one answers. */
+  /** The `hash` of the post that this post replies to. */
   readonly replyTo?: string;
 }
 
 /**
- * A file that a post names. Pass it to `Endpoint.download`.
+ * A reference to a file attached to a post. Pass it to `Endpoint.download`.
  *
- * In the post, it is a data part with `conclave: "file"` and exactly these fields. The deployment serves the encrypted file at
- * `/files/DIGEST`. That is AES-256-GCM under `key`, with a nonce of 12 zero bytes and the tag appended.
+ * In the post, it is a data part with `conclave: "file"` and exactly these fields. The deployment serves the encrypted
+ * file at `/files/DIGEST`. The file is encrypted with AES-256-GCM under `key`, with a nonce of 12 zero bytes and the
+ * tag appended.
  */
 export interface FilePart {
-  /** The author's word, which may be any text. Show it and save it as {@link safeFileName}. */
+  /**
+   * The file name chosen by the author, which can be any text. Pass it through {@link safeFileName} before you display
+   * it or save the file.
+   */
   readonly name: string;
-  /** The media type, by the author's word. */
+  /** The media type, as claimed by the author. */
   readonly type: string;
-  /** In bytes, at most {@link FILE_BYTES_MAX}. */
+  /** The file's size in bytes, at most {@link FILE_BYTES_MAX}. */
   readonly size: number;
-  /** The SHA-256 of the file, in hexadecimal. */
+  /** The SHA-256 hash of the unencrypted file, in hexadecimal. */
   readonly sha256: string;
-  /** The SHA-256 of the encrypted file, in hexadecimal. It is the file's name at the deployment. */
+  /** The SHA-256 hash of the encrypted file, in hexadecimal. The deployment stores the file under this name. */
   readonly digest: string;
   /** The secret that decrypts the file: 32 random bytes as unpadded base64url, used for this file only. */
   readonly key: string;
 }
 
-/** The meaning of a post's content. */
+/** A post's content, split into its text, data, files and context. */
 export interface ContentReading {
-  /** The parts other than the context. */
+  /** All parts except the context. */
   readonly body: Content;
-  /** The text parts, one line after the other. */
+  /** The text parts, joined with newlines. */
   readonly text: string;
   /** The values of the data parts in `body`, other than files. */
   readonly data: readonly JsonValue[];
@@ -84,7 +95,10 @@ export interface ContentReading {
 
 const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
 
-/** The length is tested first, because a list of conversations reads the context of every post that a stranger announces. */
+/**
+ * Returns whether a value is a non-empty list of at most `LISTED_POSTS_MAX` post hashes. The length is checked first to
+ * bound the cost, because the conversation list reads the context of every post that a stranger announces.
+ */
 const isHashList = (value: unknown) =>
   Array.isArray(value) && value.length > 0 && value.length <= LISTED_POSTS_MAX && value.every(isHash);
 
@@ -105,29 +119,32 @@ const FILE: Form = {
   key: is32Bytes,
 };
 
-/** Returns the fields of a part of this kind; `undefined` if the part is anything else. */
+/**
+ * Returns the fields of a data part whose `conclave` field is `kind` and whose other fields match `form`, or
+ * `undefined` for any other part.
+ */
 function parse<Fields>(part: ContentPart | undefined, kind: string, form: Form): Fields | undefined {
   if (part?.type !== "data" || !isObject(part.value) || part.value["conclave"] !== kind) return undefined;
   const { conclave: _, ...fields } = part.value;
   return hasForm(fields, form) ? (fields as Fields) : undefined;
 }
 
-/** Returns the context in a post's last part, if that part is one. */
+/** Returns a post's context, or `undefined` if its last part is not a valid context. */
 export function readContext(content: Content): PostContext | undefined {
   const context = parse<PostContext>(content.at(-1), "context", CONTEXT);
   const listed = [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
   return listed.length <= LISTED_POSTS_MAX && new Set(listed).size === listed.length ? context : undefined;
 }
 
-/** Returns the parts other than the context. */
+/** Returns all parts of `content` except the context. */
 export const withoutContext = (content: Content): Content =>
   readContext(content) === undefined ? content : content.slice(0, -1);
 
-/** Returns the file that a part names, if it names one. */
+/** Returns the file that a part refers to, or `undefined` if it is not a valid file part. */
 export const readFile = (part: ContentPart): FilePart | undefined => parse<FilePart>(part, "file", FILE);
 
 /**
- * Returns the files that a post names, in its order. Nothing is downloaded.
+ * Returns the files attached to a post, in order, without downloading them.
  *
  * @example
  * ```ts
@@ -139,8 +156,9 @@ export function readFiles(content: Content): FilePart[] {
 }
 
 /**
- * Reads the text, the data, the files and the context out of a post's content. A part that is not valid stays in
- * `body`. The strings are as they were signed: use {@link contentText} or {@link markHidden} to show them.
+ * Splits a post's content into its text, data, files and context. A malformed file or context part stays in `body` as
+ * ordinary data. Strings are returned exactly as they were signed, so use {@link contentText} or {@link markHidden} to
+ * display them.
  *
  * @example
  * ```ts

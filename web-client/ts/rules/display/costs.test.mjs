@@ -1,4 +1,5 @@
-// A stranger chooses a post's text, and must not choose how long a page works on it. `cargo xtask bench browser` has the times.
+// Tests that a stranger's text cannot make a page spend unbounded time on a post. For actual timings, run
+// `cargo xtask bench browser`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +27,7 @@ test("no post takes more than a fixed number of steps to show, and its excerpt f
   }
 });
 
-// In quadratic time, each of these would take minutes, and the run's time limit would end the test.
+// With quadratic backtracking, each of these inputs would take minutes and the test would time out.
 test("no pattern backtracks over a long text", () => {
   for (const piece of ["a", "1", "1,", " ", "\u0301", "a\xad", "\u2066", "\u05d0"]) {
     const long = `a\u200b ${piece.repeat(250_000 / piece.length)}`;

@@ -1,6 +1,7 @@
 /**
- * A validly signed post can still deceive. This file detects spoofing in a post: content that a person and a program would
- * read differently, such as hidden characters, or text that imitates the sentence for a file. Start at `disguisesOf`.
+ * Detects spoofing in a post, because a validly signed post can still deceive. This covers content that a person and a
+ * program would read differently, such as hidden characters, or text that imitates the description of an attached file.
+ * Start at `disguisesOf`.
  */
 import { type Disguise, disguisesIn } from "../content/disguised_text.js";
 import type { TextMarker } from "../content/hidden.js";
@@ -9,10 +10,13 @@ import { tidyProse } from "../content/prose.js";
 import type { ContentReading } from "../content/read.js";
 import type { ShownPart } from "../content/text.js";
 
-/** A line that begins like the sentence for a file. */
+/** Matches a line that starts like the sentence with which Conclave describes an attached file. */
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;
 
-/** Names each disguise in a post. `marker` has made `parts` from `reading`, and `whole` is their `joinedText`. */
+/**
+ * Returns the kinds of disguise found in a post. `parts` must have been created from `reading` with `marker`, and
+ * `whole` must be their `joinedText`.
+ */
 export function disguisesOf(
   reading: ContentReading,
   parts: readonly ShownPart[],
@@ -20,7 +24,8 @@ export function disguisesOf(
   marker: TextMarker,
 ): Disguise[] {
   const tidied = reading.body.flatMap((part) => (part.type === "text" ? tidyProse(part.text, marker) : []));
-  // An imitation counts as its reader sees it: without soft hyphens, and whatever its spaces are.
+  // Look for an imitated file description in the text as the reader sees it, without soft hyphens and with whitespace
+  // normalised.
   const prose = parts
     .flatMap(({ kind, text }) => (kind === "text" ? text : []))
     .join("\n")

@@ -1,6 +1,7 @@
 /**
- * What a person sees must be what an export proves. So `displayOf` alone says what a post shows, and the chat, the report and
- * the terminal only draw its result. A list draws `excerptOf`, which applies the same rules to a post's start. Does no I/O.
+ * Computes how a post is displayed. What a person sees must match what an export proves, so `displayOf` is the single
+ * source of truth, and the chat, the report and the terminal only render its result. Lists render `excerptOf`, which
+ * applies the same rules to the start of a post. Does no I/O.
  */
 import { TextMarker } from "../content/hidden.js";
 import { tidyProse } from "../content/prose.js";
@@ -14,21 +15,23 @@ import { orderMarks } from "./order.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
 import type { PostDisplay, PostMark, Quotation } from "./types.js";
 
-/** How many characters of a post its quotation has. */
+/** The approximate number of characters of a post that its quotation shows. */
 const QUOTED_LENGTH = 400;
 
-/** What a reader knows about the author of a post. The posts of a `hidden` one are not shown, and so not quoted. */
+/**
+ * The state of a post's author, as far as the reader knows. Posts by a `hidden` author are neither shown nor quoted.
+ */
 export type AuthorState = "active" | "retired" | "hidden";
 
-/** Every snapshot of a view has the same content objects, so each is read once. */
+/** A memoised `readContent`. All snapshots of a view share the same content objects, so each is parsed only once. */
 export const readingOf: (content: Content) => ContentReading = /* @__PURE__ */ memoized(readContent);
 
-/** What depends only on a post's own content. */
+/** Computes and caches the parts of a post's display that depend only on its own content. */
 const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
   const reading = readingOf(content);
   const marker = new TextMarker();
   const parts = shownParts(reading, marker);
-  // The joined parts are the same characters again, so they get their own budget.
+  // The joined text repeats the characters of the parts, so it gets a fresh budget for direction checks.
   const joinMarker = new TextMarker();
   const whole = joinedText(parts, joinMarker);
   const marks = disguisesOf(reading, parts, whole, marker).map(
@@ -46,7 +49,10 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
   };
 });
 
-/** A quotation that would end in the sentence for a file has all of it. Otherwise "contract.pdf.exe" could be quoted as "contract.pdf…". */
+/**
+ * Returns how many characters of a post to quote. A quotation that would end inside a file's description is extended to
+ * include all of it, so that "contract.pdf.exe" cannot be quoted as "contract.pdf…".
+ */
 function quotedLengthOf(whole: string, parts: readonly ShownPart[]): number {
   const cut = firstCharacters(whole, QUOTED_LENGTH).length;
   const ends = parts.map(({ kind, text }) => {
@@ -64,18 +70,21 @@ export const quotedWordsOf: (content: Content) => Pick<Quotation, "text" | "isSh
   },
 );
 
-/** The `text` of `displayOf`. */
+/** Returns a post's display text, the same as the `text` field of `displayOf`'s result. */
 export const textOf = (content: Content): string => wordsOf(content).text;
 
-/** Whether harmless characters of a post's text are left out. */
+/** Returns whether harmless invisible characters are removed from a post's text for display. */
 export const isTidied = (content: Content): boolean => wordsOf(content).isTidied;
 
-/** Does the slow part of `displayOf` for one post ahead of time, so that a caller with many posts can pause between them. */
+/**
+ * Precomputes and caches the slow part of `displayOf` for one post, so that a caller with many posts can yield between
+ * them.
+ */
 export function prepareDisplay(content: Content): void {
   wordsOf(content);
 }
 
-/** Returns what the post at an index of a transcript shows. */
+/** Returns everything needed to display the post at `index` in a transcript. */
 export function displayOf(
   transcript: Transcript,
   index: number,

@@ -1,6 +1,7 @@
 /**
- * A list, a notification and an invitation show posts that nobody has asked to see, so a stranger must not choose their cost. They show an
- * *excerpt*: the post is cut first, and only its start goes through the rules for text. Does no I/O. Start at `excerptOf`.
+ * Builds *excerpts*: short previews of posts for lists, notifications and invitations. The user has not asked to see
+ * those posts, so a stranger must not control how much work they cause. A post is therefore truncated first, and only
+ * its start goes through the text checks. Does no I/O. Start at `excerptOf`.
  */
 import { EMBEDDING } from "../content/bidi.js";
 import { OUTSIDE_NUMBER } from "../content/blocks.js";
@@ -14,24 +15,37 @@ import { memoized } from "../util/memoized.js";
 const EXCERPT_LENGTH = 200;
 const PARTS_MAX = 12;
 
-/** Without these, a text needs no layout to be judged. */
+/** Matches direction controls. Text without them can be checked without a costly bidi layout. */
 const CONTROLS = /* @__PURE__ */ new RegExp(`[${DIRECTION_CONTROLS}${EMBEDDING}]`, "g");
-/** Invisible characters that are harmless only before what a cut takes away. */
+/**
+ * Matches trailing invisible characters that were harmless only in combination with the text that truncation removed.
+ */
 const LOOSE_END = /(?:[\r\xad\u{e0020}-\u{e007e}]|\u200c|\u200d){1,6}$/u;
 
 const CLEAN_CUT = /* @__PURE__ */ new RegExp(OUTSIDE_NUMBER, "uy");
-/** A longer run of digits is no amount, and is cut like any text. */
+/**
+ * The maximum length of a number that truncation avoids splitting. A longer run of digits is not an amount, and is cut
+ * like any other text.
+ */
 const NUMBER_LENGTH_MAX = 40;
 
-/** The start of a post, ready to show. It has no marks, so never let a person answer it alone. */
+/**
+ * The start of a post, ready to display. It carries none of the post's warnings, so never let the user reply on the
+ * basis of an excerpt alone.
+ */
 export interface PostExcerpt {
-  /** The `text` of the post's row, without direction marks. After 200 characters or 12 parts, it ends with "…". */
+  /**
+   * The `text` of the post's row, without direction marks. It is truncated with "…" after 200 characters or 12 parts.
+   */
   readonly text: string;
-  /** The name of the first file in those parts. Keep its ending in sight. */
+  /** The name of the first file among the post's first 12 parts. Keep its extension visible when you display it. */
   readonly fileName: string | undefined;
 }
 
-/** Moves a cut back to the start of a number, so that "15 000" is never shown as "15". */
+/**
+ * Returns the truncation point `end`, moved back to the start of any number that it would split, so that "15 000" is
+ * never shown as "15".
+ */
 function cutBeforeNumber(text: string, end: number): number {
   for (let at = end; at > end - NUMBER_LENGTH_MAX; at--) {
     CLEAN_CUT.lastIndex = at;
@@ -41,26 +55,26 @@ function cutBeforeNumber(text: string, end: number): number {
   return end;
 }
 
-/** Counts code points, and looks at no more of the text than they can take. */
+/** Returns the first `count` code points of `text`, without scanning the rest. */
 export const firstCharacters = (text: string, count: number): string =>
   Array.from(text.slice(0, 2 * count))
     .slice(0, count)
     .join("");
 
-/** Returns the first characters of a text, with "…" if it has more. */
+/** Returns up to the first `length` characters of `text`, followed by "…" if it was truncated. */
 function startOf(text: string, length: number): string {
   const start = firstCharacters(text, length);
   if (start.length === text.length) return text;
   return `${text.slice(0, cutBeforeNumber(text, start.length)).replace(LOOSE_END, "")}…`;
 }
 
-/** Shortens a text that is ready to show. Its direction controls go if the cut makes them misleading. */
+/** Truncates display-ready text, and removes its direction controls if the truncation makes them misleading. */
 export function shortenedText(text: string, length: number): string {
   const start = startOf(text, length);
   return start === text || markHidden(start) === start ? start : start.replace(CONTROLS, "");
 }
 
-/** Returns the parts of which an excerpt is made. */
+/** Returns the parts that make up a post's excerpt: its truncated text and data, and its first file. */
 function excerptParts(content: Content): Content {
   const count = content.length - (readContext(content) === undefined ? 0 : 1);
   const first = content.slice(0, Math.min(count, PARTS_MAX));
@@ -75,11 +89,11 @@ function excerptParts(content: Content): Content {
 export const excerptOf: (content: Content) => PostExcerpt = /* @__PURE__ */ memoized((content: Content) => {
   const parts = shownParts({ body: excerptParts(content) });
   const text = joinedText(parts.filter((part) => part.kind !== "file"));
-  // The notes for hidden characters make a text longer.
+  // Truncate again, because the placeholders for hidden characters lengthen the text.
   return { text: startOf(text, EXCERPT_LENGTH), fileName: parts.find((part) => part.kind === "file")?.name };
 });
 
-/** An excerpt as one text. */
+/** Returns a post's excerpt as a single string, with the file name on its own line. */
 export function excerptText(content: Content): string {
   const { text, fileName } = excerptOf(content);
   return [text, fileName].filter(Boolean).join("\n");

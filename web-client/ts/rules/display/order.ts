@@ -1,26 +1,34 @@
 /**
- * The posts above a "yes" are not always those that it answered. This file compares them with the post's *context*, in
- * which its author signs which posts had reached them (decision 0090). Does no I/O. Start at `orderMarks`.
+ * Detects when the posts shown above a reply, such as a "yes", are not the ones that it was answering. It compares them
+ * with the post's *context*, the author's signed statement of which posts had reached them (decision 0090). Does no
+ * I/O. Start at `orderMarks`.
  *
- * The *anchor* is the index of the post that the context names as `after`, or -1 for the start of the transcript.
+ * In this file, `anchor` is the index of the context's `after` post, or -1 for the start of the transcript. It is
+ * unrelated to the specification's anchor.
  */
 import type { PostContext } from "../content/read.js";
 import type { AgentAddress } from "../types.js";
 import type { Transcript } from "./transcript.js";
 import type { PostMark } from "./types.js";
 
-/** Why a post that a context names was not found: it is absent, or may be in a part that is not loaded. */
+/**
+ * The reason why a post listed in a context was not found: it is absent (`missing`), or may be in a part of the history
+ * that is not loaded (`unchecked`).
+ */
 type NotFound = "missing" | "unchecked";
 
-/** Returns no mark if the other members' posts above a post are exactly those that had reached its author, in order. */
+/**
+ * Returns the marks that describe how a post's position differs from its context. There are none if the other members'
+ * posts above it are exactly those that had reached its author, in the same order.
+ */
 export function orderMarks(transcript: Transcript, index: number, context: PostContext | undefined): PostMark[] {
   if (context === undefined) return marksWithoutContext(transcript, index);
   if (context.otherPosts) return [{ kind: "other-posts" }];
-  // Below a gap, the post may be among those that have not arrived yet.
+  // If this post is below a gap, the post that it refers to may not have arrived yet.
   const notFound = (kind: NotFound): PostMark[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
   const anchor = anchorOf(transcript, index, context.after);
   if (typeof anchor === "string") return notFound(anchor);
-  // The listed posts, or one that was slipped in among them, may be above the loaded ones.
+  // The listed posts, or a post slipped in among them, may precede the loaded range.
   if (anchor < 0 && !transcript.hasStart && (context.announced || context.meanwhile)) return notFound("unchecked");
   const announced = indexesOf(transcript, context.announced);
   const meanwhile = indexesOf(transcript, context.meanwhile);
@@ -32,7 +40,10 @@ export function orderMarks(transcript: Transcript, index: number, context: PostC
   ];
 }
 
-/** Returns the indexes of the posts above a post that its context says it follows, the nearest first. */
+/**
+ * Returns the indices of the earlier posts that a post's context refers to in `after`, `announced` or `replyTo`,
+ * nearest first.
+ */
 export function followedBy(transcript: Transcript, index: number, context: PostContext): number[] {
   const { after, announced = [], replyTo } = context;
   return [after, ...announced, replyTo]
@@ -41,7 +52,7 @@ export function followedBy(transcript: Transcript, index: number, context: PostC
     .sort((one, other) => other - one);
 }
 
-/** Whether a mark can change with the posts below its own. */
+/** Returns whether a post's mark can change as later posts arrive or change. */
 export const dependsOnLaterPosts = ({ kind }: PostMark): boolean =>
   kind === "missing" || kind === "overtaking" || kind === "unchecked";
 
@@ -53,20 +64,22 @@ function anchorOf(transcript: Transcript, index: number, after: string | null): 
   const named = transcript.indexOf(after);
   if (named !== undefined) return named < index ? named : "missing";
   if (transcript.hasStart || transcript.isBelowGap(index)) return "missing";
-  // The named post may be above the loaded ones, or nowhere. That only matters below a post of another member.
+  // The `after` post may precede the loaded range, or may not exist. That matters only if another member's post is
+  // loaded above this one.
   const isBelowOthers = othersOf(transcript, index).some((author) => transcript.above(index, author) >= 0);
   return isBelowOthers ? "unchecked" : -1;
 }
 
-/** Returns the index of each hash, or `undefined` if the transcript lacks any of them. */
+/** Returns the index of each hash, or `undefined` if any of them is missing from the transcript. */
 function indexesOf(transcript: Transcript, hashes: readonly string[] = []): number[] | undefined {
   const indexes = hashes.map((hash) => transcript.indexOf(hash));
   return indexes.every((index) => index !== undefined) ? indexes : undefined;
 }
 
 /**
- * Marks a post if other members' posts stand between it and its anchor, and are not `announced`. The search goes by
- * author, because a scan of that range would make a long monologue take quadratic time.
+ * Returns a `crossed` mark if other members' posts that are not in `announced` appear between a post and the `after`
+ * post of its context (at index `anchor`). The search uses the per-author index, because scanning the range would take
+ * quadratic time for a long monologue.
  */
 function crossing(transcript: Transcript, index: number, anchor: number, announced: ReadonlySet<number>): PostMark[] {
   const unreached = othersOf(transcript, index).flatMap((author) => {
@@ -82,13 +95,16 @@ function crossing(transcript: Transcript, index: number, anchor: number, announc
   return [{ kind: "crossed", first, last }];
 }
 
-/** Marks a post that stands above one of the posts that its context lists. */
+/** Returns an `overtaking` mark if a post appears above any of the posts that its context lists. */
 function overtaking(transcript: Transcript, index: number, listed: readonly number[]): PostMark[] {
   const below = listed.filter((one) => one > index);
   return below.length === 0 ? [] : [{ kind: "overtaking", first: transcript.numberOf(Math.min(...below)) }];
 }
 
-/** Marks a post whose author was shown posts in another order. The mark names those that have changed places. */
+/**
+ * Returns a `reordered` mark if a post's author was shown posts in a different order from the transcript's. The mark
+ * lists the range of posts that changed places.
+ */
 function reordering(transcript: Transcript, shown: readonly number[]): PostMark[] {
   const sorted = shown.toSorted((one, other) => one - other);
   const hasMoved = (one: number, place: number): boolean => one !== sorted[place];
@@ -97,7 +113,11 @@ function reordering(transcript: Transcript, shown: readonly number[]): PostMark[
   return [{ kind: "reordered", order: moved.map((one) => transcript.numberOf(one)) }];
 }
 
-/** A post that is slipped in before a reply leaves two of its author's posts where the reader expects one. */
+/**
+ * Returns a `no-context` mark if it is ambiguous which post a post without a context replies to. That is the case if
+ * the previous post's author has posted at least twice since this author's last post, because the later post could have
+ * been slipped in ahead of the reply.
+ */
 function marksWithoutContext(transcript: Transcript, index: number): PostMark[] {
   if (index === 0) return [];
   const meant = transcript.above(index - 1, transcript.at(index - 1).author);

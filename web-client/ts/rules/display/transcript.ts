@@ -1,11 +1,12 @@
 /**
- * What a post shows depends on the posts around it. A *transcript* is the posts that one reader has, in the order of its page, with
- * indexes by hash and by author. It can lack the start of the history, and can have one gap. Does no I/O.
+ * A *transcript* is the list of posts that one reader has, in display order, indexed by hash and by author. It is
+ * needed because a post's display depends on the surrounding posts. It may omit the start of the history, and may
+ * contain one gap. Does no I/O.
  */
 import type { AgentAddress, Post } from "../types.js";
 import { commonPrefixLength } from "../util/common_prefix.js";
 
-/** Only a certified post has a position. */
+/** A post in a transcript. `position` is set only if the post is certified. */
 export type TranscriptPost = Post & { readonly position?: number };
 
 export class Transcript {
@@ -14,7 +15,10 @@ export class Transcript {
   readonly #byHash = new Map<string, number>();
   readonly #byAuthor = new Map<AgentAddress, number[]>();
 
-  /** Replaces the posts, and indexes those from the first change on. Posts that the reader has not got yet belong above `belowGap`. */
+  /**
+   * Replaces the posts, re-indexing only from the first one that changed. `belowGap` is the first post after the gap,
+   * which stands for posts that the reader has not received yet.
+   */
   update(posts: readonly TranscriptPost[], belowGap?: TranscriptPost): this {
     const kept = commonPrefixLength(this.#posts, posts);
     for (const { author, hash } of this.#posts.slice(kept)) {
@@ -31,7 +35,7 @@ export class Transcript {
     return this;
   }
 
-  /** Whether it begins with the conversation's first post. */
+  /** Whether the transcript starts with the conversation's first post. */
   get hasStart(): boolean {
     return (this.#posts[0]?.position ?? 0) === 0;
   }
@@ -44,38 +48,45 @@ export class Transcript {
     return index >= this.#gapAt;
   }
 
-  /** @throws RangeError if no post has this index. */
+  /**
+   * Returns the post at `index`.
+   *
+   * @throws RangeError if there is no post at that index.
+   */
   at(index: number): TranscriptPost {
     const post = this.#posts[index];
     if (post === undefined) throw new RangeError(`the transcript has no post ${index}`);
     return post;
   }
 
-  /** The number by which people name a post; `undefined` until it is certified. */
+  /** Returns the 1-based number shown to users for the post at `index`, or `undefined` until the post is certified. */
   numberOf(index: number): number | undefined {
     const { position } = this.at(index);
     return position === undefined ? undefined : position + 1;
   }
 
-  /** A quorum of liars can put one post into a file twice. The first is the one that others may have answered. */
+  /**
+   * Returns the index of the first post with this hash. A dishonest quorum can put the same post into an export twice,
+   * and the first occurrence is the one that others may have replied to.
+   */
   indexOf(hash: string): number | undefined {
     return this.#byHash.get(hash);
   }
 
-  /** The index of an author's first post below an index; `Infinity` if there is none. */
+  /** Returns the index of the first post by `author` after `index`, or `Infinity` if there is none. */
   below(index: number, author: AgentAddress): number {
     const indexes = this.#byAuthor.get(author) ?? [];
     return indexes[lowerBound(indexes, index + 1)] ?? Infinity;
   }
 
-  /** The index of an author's last post above an index; -1 if there is none. */
+  /** Returns the index of the last post by `author` before `index`, or -1 if there is none. */
   above(index: number, author: AgentAddress): number {
     const indexes = this.#byAuthor.get(author) ?? [];
     return indexes[lowerBound(indexes, index) - 1] ?? -1;
   }
 }
 
-/** Counts the numbers below `limit`, by binary search. */
+/** Returns how many elements of `sorted` are less than `limit`, using binary search. */
 function lowerBound(sorted: readonly number[], limit: number): number {
   let low = 0;
   let high = sorted.length;

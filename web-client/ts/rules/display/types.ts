@@ -1,62 +1,99 @@
-/** The public types of what a post shows. A row of a view has them, and the report on an export puts them into words. */
+/**
+ * The public types that describe how a post is displayed. A view's rows include them, and an export's report renders
+ * them as text.
+ */
 import type { Disguise } from "../content/disguised_text.js";
 import type { ShownPart } from "../content/text.js";
 import type { AgentAddress } from "../types.js";
 
 /**
- * A reason why a post could be misread. Only its author says which posts had reached them, so a mark blames no other
- * member. A post's number counts from 1, and is `undefined` until the post is certified.
+ * A reason why a post could be misread. Only the post's author vouches for which posts had reached them, so a mark is
+ * not evidence against any other member. Post numbers start at 1, and are `undefined` until the post is certified.
  *
- * `crossed`, `overtaking`, `reordered` and `no-context` are *notes*, which honest conversations get every day. The
+ * `crossed`, `overtaking`, `reordered` and `no-context` are *notes*, which are routine in honest conversations. The
  * other kinds are warnings. Any release may add kinds.
  */
 export type PostMark =
-  /** Uncertified posts changed after the author was shown them, or there were more than a context can list. */
+  /**
+   * Uncertified posts changed after they were shown to the author, or there were more of them than a context can list.
+   */
   | { readonly kind: "other-posts" }
-  /** The author was shown a post that is not here, for example an offer that was then replaced or withdrawn. */
+  /**
+   * The author was shown a post that is missing from the conversation, such as an offer that was later replaced or
+   * withdrawn.
+   */
   | { readonly kind: "missing" }
-  /** Some posts above had not reached the author. These are the numbers of the first and the last that are loaded. */
+  /**
+   * Some of the posts above had not reached the author. `first` and `last` are the numbers of the first and last such
+   * posts that are loaded.
+   */
   | { readonly kind: "crossed"; readonly first: number | undefined; readonly last: number | undefined }
-  /** The author was shown posts that now stand below, and may be answering those. This is the number of the first. */
+  /**
+   * The author was shown posts that now appear below this one, and may be replying to them. `first` is the number of
+   * the first such post.
+   */
   | { readonly kind: "overtaking"; readonly first: number | undefined }
-  /** The author was shown the posts with these numbers in this order, which is not their order here. */
+  /**
+   * The author was shown posts in a different order from the current one. `order` lists their numbers as the author saw
+   * them.
+   */
   | { readonly kind: "reordered"; readonly order: readonly (number | undefined)[] }
-  /** The context names posts that are not loaded, so it could not be checked. A report never has this mark. */
+  /**
+   * The post's context could not be checked because it refers to posts that are not loaded. This mark never appears in
+   * a report.
+   */
   | { readonly kind: "unchecked" }
-  /** The post has no context, and may answer the post with this number instead of the one above. */
+  /** The post has no context, and may be replying to post number `meant` rather than to the post directly above it. */
   | { readonly kind: "no-context"; readonly meant: number | undefined }
-  /** It replies to a post that is not above it. */
+  /** The post replies to a post that does not appear above it. */
   | { readonly kind: "stray-reply" }
   | { readonly kind: "disguise"; readonly disguise: Disguise };
 
-/** The post that another one answers, by the word of the answer's author. Two posts can begin alike, so always name it. */
+/**
+ * A quotation of the post that a reply refers to, according to the reply's author. Two posts can start with the same
+ * text, so always show which post is quoted.
+ */
 export interface Quotation {
   readonly hash: string;
   readonly author: AgentAddress;
-  /** Counts from 1; `undefined` until the post is certified. */
+  /** The quoted post's number, starting at 1, or `undefined` until it is certified. */
   readonly number: number | undefined;
-  /** About its first 400 characters, ready to show. It ends inside no number and no file's name. Show all of it. */
+  /**
+   * Roughly the first 400 characters of the quoted post, ready to display. It never ends in the middle of a number or a
+   * file name, so do not truncate it further.
+   */
   readonly text: string;
-  /** Whether the post says more than `text`. Tell the reader. */
+  /** Whether `text` is truncated. If it is, tell the reader. */
   readonly isShortened: boolean;
-  /** Whether the post stands right above its answer. */
+  /** Whether the quoted post is directly above the reply. */
   readonly isRightAbove: boolean;
 }
 
-/** What a post shows, on every page and in every report. Draw its `parts`, `quotation`, `marks` and `isRetired`. */
+/**
+ * The information needed to display a post, which is the same in every page and report. Render its `parts`,
+ * `quotation`, `marks` and `isRetired`.
+ */
 export interface PostDisplay {
-  /** Everything but the context, in the author's order. */
+  /** All parts of the post except the context, in their original order. */
   readonly parts: readonly ShownPart[];
-  /** The parts other than files, as one text. Data is JSON, and hidden characters are marked. */
+  /**
+   * All parts except files, as a single string. Data is shown as JSON, and hidden characters as visible placeholders.
+   */
   readonly text: string;
   /**
-   * The date that the author gave the post, in milliseconds since the epoch. It can be false, so say whose word it is. A post without a
-   * context has none.
+   * The time at which the author claims to have written the post, in milliseconds since the epoch, or `undefined` if
+   * the post has no context. It is not verified, so present it as the author's claim.
    */
   readonly at: number | undefined;
-  /** `undefined` if the post replies to none, and `not-shown` if that post is hidden, not loaded or not above it. */
+  /**
+   * The post that this one replies to. It is `undefined` if this post is not a reply, and `not-shown` if the target is
+   * hidden, not loaded or not above this post.
+   */
   readonly quotation: Quotation | "not-shown" | undefined;
   readonly marks: readonly PostMark[];
-  /** The author is a retired or suspended device, and nothing shows that the post is older than that. Warn the reader. */
+  /**
+   * Whether the author is a retired or suspended device, with no evidence that the post predates the retirement or
+   * suspension. If so, warn the reader.
+   */
   readonly isRetired: boolean;
 }

@@ -1,56 +1,66 @@
 /**
- * The wasm module returns a history as lines of text, and an app needs objects. This file converts the canonical lines of a history to the
- * package's public types. The wasm module has already verified every line, so nothing is validated here.
+ * Converts the canonical text lines in which the wasm module returns a history to the package's public types. The wasm
+ * module has already verified every line, so nothing is validated here.
  *
- * A history has a *descriptor*, which lists the members, and a *record* for each post. An *anchor* names the instance of the backend, or
- * *Router*, that orders the posts. After a restore of the backend, the members vote for a new one: they *re-anchor*.
+ * A history consists of a *descriptor*, which lists the members, and a *record* for each post. An *anchor* identifies
+ * the instance of the backend, or *Router*, that orders the posts. After the backend is restored, the members
+ * *re-anchor* by voting for a new anchor.
  */
 import type { AgentAddress, Content, Ed25519Jwk, HistoryEntry, SignerEntry, UserAddress } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
 
-/** A General JWS with one signature: the format of cards and signed messages. */
+/** A General JWS with one signature, which is the format of agent cards and signed messages. */
 export interface GeneralJws {
-  /** base64url of the signed JSON. */
+  /** The signed JSON, encoded as base64url. */
   readonly payload: string;
   readonly signatures: readonly [
     {
-      /** base64url of the header, which names algorithm, type and key. */
+      /** The protected header, which specifies the algorithm, type and key, encoded as base64url. */
       readonly protected: string;
-      /** base64url of the 64-byte Ed25519 signature over `protected.payload`. */
+      /** The 64-byte Ed25519 signature over `protected.payload`, encoded as base64url. */
       readonly signature: string;
     },
   ];
 }
 
-/** A member, as described by its card from the Registry. */
+/** A conversation member, as described by the agent card that the Registry signed for it. */
 export interface Member {
   readonly agent: AgentAddress;
   readonly agentId: string;
-  /** The user whose device this member is, if the file has that user's id. The id matches the card. */
+  /**
+   * The user that this device belongs to, if the export includes that user's id. The id has been checked against the
+   * agent card.
+   */
   readonly user?: UserAddress;
-  /** The hash of a user id, if the member is a device. For any other member it means nothing. */
+  /** The hash of the user's id if the member is a device. It is meaningless for any other member. */
   readonly principalId: string;
-  /** The key that verifies its signatures. */
+  /** The public key that verifies the member's signatures. */
   readonly publicKey: Ed25519Jwk;
-  /** When the Registry issued the card: RFC 3339, in UTC. */
+  /** When the Registry issued the agent card, as an RFC 3339 timestamp in UTC. */
   readonly issuedAt: string;
 }
 
-/** The members of a conversation by id. */
+/** The members of a conversation, keyed by agent id. */
 export type Members = ReadonlyMap<string, Member>;
 
-/** An anchor in a history, from the first record or a re-anchor, and the members that voted for it. */
+/**
+ * An anchor in a history, with the members that voted for it. An anchor ties the conversation to one Router instance,
+ * and is created by the first record or by a re-anchor.
+ */
 export interface AnchorEntry {
   readonly anchorHash: string;
   /** The Router instance that ordered the posts after this anchor. */
   readonly routerInstanceId: string;
   /** The number of posts before this anchor. */
   readonly position: number;
-  /** `null` for the first anchor of a conversation. */
+  /** The hash of the previous anchor, or `null` for a conversation's first anchor. */
   readonly previousAnchorHash: string | null;
-  /** The last post before it; `null` for the first anchor. */
+  /** The record hash of the last post before this anchor, or `null` for the first anchor. */
   readonly selectedRecordHash: string | null;
-  /** The members that voted for this anchor. Empty for the first anchor, which all signed in the first post. */
+  /**
+   * The members that voted for this anchor. Empty for the first anchor, which all members signed as part of the first
+   * post.
+   */
   readonly voters: readonly SignerEntry[];
 }
 
@@ -69,7 +79,7 @@ interface ReanchorBody extends AnchorBody {
   readonly selectedRecordHash: string;
 }
 
-/** The fields of a serialized record that this package uses. */
+/** The fields of a serialised certified record that this package uses. */
 export interface CertifiedRecord {
   readonly kind: "certified_record";
   readonly actionCertifiedRecord: {
@@ -95,7 +105,7 @@ export interface CertifiedRecord {
   readonly durabilityCertificate: { readonly votes: readonly GeneralJws[] };
 }
 
-/** A serialized re-anchor. */
+/** A serialised re-anchor, with the votes that completed it. */
 export interface CompletedReanchor {
   readonly kind: "completed_reanchor";
   readonly anchorHash: string;
@@ -103,7 +113,10 @@ export interface CompletedReanchor {
   readonly certificate: { readonly votes: readonly GeneralJws[] };
 }
 
-/** A member's confirmation in an export, or the exporter's ending. */
+/**
+ * A line of an export in which a member signs the head of the history: either another member's confirmation or the
+ * exporter's own ending.
+ */
 export interface HeadLine {
   readonly kind: "export_confirmation" | "export_ending";
   readonly member: string;
@@ -117,7 +130,10 @@ export interface HeadLine {
 /** The Registry's timestamp in an export. */
 export interface TimestampLine {
   readonly kind: "export_timestamp";
-  /** The wasm module verifies its signature, and `signer_states.ts` its form. */
+  /**
+   * The state of each signer. The wasm module verifies the signature over this value, and `signer_states.ts` validates
+   * its shape.
+   */
   readonly states: unknown;
   readonly time: string;
 }
@@ -129,7 +145,7 @@ export function payloadOf(jws: GeneralJws): unknown {
   return JSON.parse(utf8.decode(fromBase64url(jws.payload)));
 }
 
-/** Parses a descriptor into its conversation id and its members, in order. */
+/** Parses a history's descriptor line into the conversation id and the ordered members. */
 export function readDescriptor(line: string): { conversationId: string; members: Members } {
   const { conversationId, members } = JSON.parse(line) as Descriptor;
   const cards = members.map((card) => {
@@ -145,7 +161,7 @@ export function readDescriptor(line: string): { conversationId: string; members:
   return { conversationId, members: new Map(cards) };
 }
 
-/** The address of a member. */
+/** Returns the address of the member with the given agent id. */
 export function addressOf(members: Members, agentId: string): AgentAddress {
   const member = members.get(agentId);
   if (member === undefined) throw new TypeError(`${agentId} is not a member`);
@@ -191,7 +207,7 @@ export function anchorOf(completed: CompletedReanchor, position: number, members
   return { anchorHash, routerInstanceId, position, previousAnchorHash, selectedRecordHash, voters };
 }
 
-/** Returns the anchor in a conversation's first record; `undefined` for any other record. */
+/** Returns the anchor in a conversation's first record, or `undefined` for any other record. */
 export function firstAnchorOf(record: CertifiedRecord): AnchorEntry | undefined {
   const { anchorHash, action } = record.actionCertifiedRecord.recordCore;
   if (action.anchor === undefined) return undefined;

@@ -1,13 +1,13 @@
 /**
- * An export proves something only under a Registry's key that its reader trusts. This module finds the key that such a file
- * names, and shortens a key to a *fingerprint* that people can compare.
+ * Finds the Registry key that an export claims, and shortens keys to *fingerprints* that people can compare. An export
+ * proves something only if the reader trusts its Registry key.
  */
 import { keyJson, parseJwk } from "./registry_key.js";
 import { ConclaveError, invalidOptions } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";
 
-/** A forger needs about 2^128 tries to match a given fingerprint. */
+/** The length of a key fingerprint, in bytes. A forger needs about 2^128 attempts to match a given fingerprint. */
 const FINGERPRINT_BYTES = 16;
 
 const grouped = (hex: string): string => hex.toUpperCase().replace(/.{4}(?!$)/g, "$& ");
@@ -19,9 +19,10 @@ function shorten(thumbprint: Uint8Array): string {
 }
 
 /**
- * Returns the start of a key's RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A key rotation does not change it.
+ * Returns a key's fingerprint: the start of its RFC 7638 thumbprint, as eight groups of four hexadecimal digits. A
+ * Registry's fingerprint stays the same when it rotates its key.
  *
- * @throws {@link ConclaveError} `unimplemented` in a page on plain http.
+ * @throws {@link ConclaveError} `unimplemented` in a page served over plain HTTP.
  */
 export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   if (globalThis.crypto?.subtle === undefined)
@@ -32,7 +33,10 @@ export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
 }
 
-/** Returns the unverified key in the start of a file, or why the file cannot be read. An excerpt and a bare history have no key. */
+/**
+ * Returns the unverified Registry key from the start of an export, or the reason why the file cannot be read. Returns
+ * `undefined` for an excerpt or a bare history, which contain no key.
+ */
 export function keyInFile(start: string): Ed25519Jwk | undefined | "older-format" | "malformed" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];
   if (x !== undefined) return { crv: "Ed25519", kty: "OKP", x };
@@ -41,14 +45,17 @@ export function keyInFile(start: string): Ed25519Jwk | undefined | "older-format
 }
 
 /**
- * Whether a text is meant as a key, a thumbprint URI or a fingerprint. A command must never open such a text as a file: a forger
- * can send a file that is named after the real fingerprint.
+ * Returns whether `text` looks like a key, a thumbprint URI or a fingerprint. A command must never treat such text as a
+ * file path, because a forger can send a file that is named after the real fingerprint.
  */
 export function isKeyText(text: string): boolean {
   return /^\s*(\{|urn:|[\da-f\s:-]{32,}$)/i.test(text);
 }
 
-/** Parses a key in any form that a person may have been given. */
+/**
+ * Parses an expected Registry key, given as a JWK, a thumbprint URI or a fingerprint. The result includes `key` only
+ * for a JWK.
+ */
 export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fingerprint: string; key?: Ed25519Jwk }> {
   const text = typeof given === "string" ? given.trim() : JSON.stringify(given);
   const digits = text.replace(/[\s:-]/g, "");

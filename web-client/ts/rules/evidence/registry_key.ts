@@ -1,4 +1,7 @@
-/** A Registry's key comes from a person or a file, and may be malformed. This file reads one from text, and encodes it for the wasm module. */
+/**
+ * Parses a Registry key from text and encodes it for the wasm module. The key comes from a person or a file, so it may
+ * be malformed.
+ */
 import { invalidOptions } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 
@@ -9,20 +12,21 @@ export function keyJson(key: unknown): string | undefined {
   return JSON.stringify({ crv, kty, x });
 }
 
-/** Parses a key's JSON. Returns `undefined` for any other text. */
+/** Parses a JWK from JSON, or returns `undefined` if the text is anything else. */
 export function parseJwk(text: string): Ed25519Jwk | undefined {
   try {
     const key = JSON.parse(text) as Ed25519Jwk;
     return typeof key.x === "string" ? key : undefined;
   } catch {
-    // Expected: a SyntaxError, for example for a fingerprint.
+    // Expected: a SyntaxError, for example if the text is a fingerprint.
     return undefined;
   }
 }
 
 /**
- * Returns the option `registryKey` as the text that the wasm module compares: a thumbprint URI, a fingerprint as 32 lowercase digits,
- * or a key's canonical JSON. Another spelling of the right key must not look like a false Registry.
+ * Normalises the `registryKey` option to the text that the wasm module compares: a thumbprint URI, a fingerprint of 32
+ * lower-case hexadecimal digits, or a key's canonical JSON. Without this, a different spelling of the right key would
+ * look like an untrusted Registry.
  *
  * @throws `invalid-options`
  */

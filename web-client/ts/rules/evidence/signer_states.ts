@@ -1,35 +1,39 @@
 /**
- * A card never expires, so a stolen key still makes valid signatures after its device is retired. So the Registry's timestamp also signs the
- * state of each signer. This file reads those states.
+ * Reads the signer states in an export's timestamp. An agent card never expires, so a stolen key still produces valid
+ * signatures after its device is retired. The Registry's timestamp therefore also signs the state of each signer.
  *
- * The holder of a stolen key chooses which agents he names to the Registry. So a signer counts only if the timestamp says that it is active.
+ * Whoever holds a stolen key can choose which agents to list in the timestamp request, so a signer counts only if the
+ * timestamp explicitly reports it as active.
  */
 import { isObject } from "../content/json.js";
 import type { AgentAddress } from "../types.js";
 import type { Member, TimestampLine } from "./certified.js";
 
-/** What the Registry said about a signer when it dated a file. */
+/** A signer's state according to the Registry at the time when it timestamped an export. */
 export interface SignerState {
   readonly agent: AgentAddress;
   /**
-   * Only `active` proves that the signatures were made while the agent was in use. The others prove no fraud: an honest user can sign, and
-   * then sign out.
+   * The signer's state. Only `active` proves that the signatures were made while the agent was in use. The other states
+   * do not prove fraud, because an honest user can sign a post and then sign out.
    *
-   * - `retired`: a device that was signed out, or was retired as lost, or whose user was erased.
+   * - `retired`: the device had been signed out or retired as lost, or its user had been erased.
    * - `suspended`: the operator had suspended the agent or its user.
-   * - `unknown`: the Registry did not list the agent. Its name was suspended, or a restore had lost it.
-   * - `unstated`: the timestamp does not name the agent.
+   * - `unknown`: the Registry did not list the agent, because its name was suspended or it was lost in a restore.
+   * - `unstated`: the timestamp does not mention the agent.
    */
   readonly state: "active" | "retired" | "suspended" | "unknown" | "unstated";
-  /** When the device was retired: RFC 3339, in UTC. `undefined` in any other state. */
+  /** When the device was retired, as an RFC 3339 timestamp in UTC, or `undefined` in any other state. */
   readonly since: string | undefined;
 }
 
-/** Whether a value is a real time in the Registry's form, which has whole seconds. */
+/** Returns whether a value is a valid timestamp in the Registry's format: RFC 3339 in UTC, with whole seconds. */
 const isRegistryTime = (value: unknown): value is string =>
   typeof value === "string" && new Date(value).toJSON() === value.replace(/Z$/, ".000Z");
 
-/** A file can bring its own Registry's key, so a signed state can be anything. */
+/**
+ * Parses one signer's state, treating anything malformed as `unstated`. A file can supply its own Registry key, so even
+ * a validly signed state can contain anything.
+ */
 function parseState(signed: unknown): Omit<SignerState, "agent"> {
   const { state, since } = isObject(signed) ? signed : {};
   if (state === "retired" && isRegistryTime(since)) return { state, since };
@@ -37,7 +41,7 @@ function parseState(signed: unknown): Omit<SignerState, "agent"> {
   return { state: isValid ? state : "unstated", since: undefined };
 }
 
-/** Returns the state of each signer in a verified timestamp, and none without a timestamp. */
+/** Returns the state of each signer according to a verified timestamp, or an empty list if there is no timestamp. */
 export function signerStates(signers: Iterable<Member>, timestamp: TimestampLine | undefined): SignerState[] {
   if (timestamp === undefined) return [];
   const states = isObject(timestamp.states) ? timestamp.states : {};

@@ -1,6 +1,6 @@
 /**
- * No content of a post may reach a log, and a post's event has it. So this file decides which line each event writes, and picks each field
- * by name.
+ * Maps endpoint events to log lines. Each logged field is picked explicitly, because post events contain the post's
+ * content, which must never reach a log.
  */
 import type { EndpointEvent } from "../events.js";
 import type { AgentAddress } from "../types.js";
@@ -11,8 +11,8 @@ import type { Level } from "./logger.js";
 type EventLine = readonly [level: Level, message: string, fields: LogFields];
 
 /**
- * Logs an event, unless its line would repeat that of `previous`, the last event about the same subject. So a post writes one line for
- * each stage, and not for each signature. `own` is the endpoint's agent.
+ * Logs an event, unless it would produce the same line as `previous`, the last event about the same subject. A post
+ * therefore logs one line per stage rather than one per signature. `own` is the endpoint's own address.
  */
 export function logEvent(log: Log, own: AgentAddress, event: EndpointEvent, previous: EndpointEvent | undefined): void {
   const entry = entryOf(event, own);
@@ -24,7 +24,8 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
   const conversation = "address" in event ? event.address : undefined;
   switch (event.kind) {
     case "post":
-      // Each message has its own rate limit, so other agents' posts cannot crowd out the lines about ours.
+      // Each log message has its own rate limit, so using two stops other agents' posts from crowding out lines about
+      // ours.
       return event.author === own
         ? ["debug", `own post ${event.stage}`, { conversation, post: event.postId }]
         : ["debug", `incoming post ${event.stage}`, { conversation, post: event.postId, from: event.author }];
@@ -65,7 +66,8 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
       ];
     case "storage":
       return event.pressure === "none" ? undefined : ["warn", "storage is running out", { pressure: event.pressure }];
-    // The tab that runs the endpoint logs a refusal among the ignored messages. The others only tell a reader to read the store again.
+    // The owning tab already logs a refusal as an ignored message. The other events only tell subscribers to re-read
+    // the store.
     case "refusal":
     case "value":
     case "acknowledgment":

@@ -1,21 +1,27 @@
 /**
- * Other agents choose some of the values in a log. So this file formats a line as a message and logfmt pairs, in which no value can end the
- * line, pass for another pair, or make the line long.
+ * Formats a log line as a message followed by logfmt pairs. Other agents control some of the values, so each is escaped
+ * and truncated so that it cannot end the line, pose as another pair or bloat the log.
  */
 import { ConclaveError } from "../errors.js";
 import { describeError, printableText } from "../util/foreign_error.js";
 
-/** Ids and reasons. The type admits no object and no bytes, so nobody logs a post or a key by passing it whole. */
+/**
+ * The fields of a log line, such as ids and reasons. Objects and bytes are not allowed, so that a whole post or key
+ * cannot be logged by accident.
+ */
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
-/** The most characters of one value. */
+/** The length, in characters, at which a logged value is truncated. */
 const VALUE_LENGTH_MAX = 500;
 
 const NEEDS_NO_QUOTES = /^[\w.,:@/+-]+$/;
-/** Line breaks, terminal controls and invisible characters that `JSON.stringify` leaves as they are. */
+/** Matches line breaks, terminal controls and invisible characters, some of which `JSON.stringify` does not escape. */
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** Leaves out the fields that are `null` or `undefined`. A `reason` may be a server's text, so its tokens are hidden. */
+/**
+ * Formats a message and its fields as one log line, omitting fields that are `null` or `undefined`. A `reason` may come
+ * from a server, so any tokens in it are redacted.
+ */
 export function formatLine(message: string, fields: LogFields): string {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== null);
   const pairs = given.map(
@@ -29,16 +35,20 @@ export function formatValue(text: string): string {
   return NEEDS_NO_QUOTES.test(short) ? short : JSON.stringify(short).replace(UNPRINTABLE, "\ufffd");
 }
 
-/** Cuts a parser's error where it begins to quote its input, which may be content. */
+/** Truncates a parser's error message where it starts to quote its input, which may be a post's content. */
 export function withoutQuotation(reason: string): string {
   return reason.replace(/["`].*/s, "…");
 }
 
-/** The code and the reason of an error. */
+/**
+ * Returns the log fields for an error: its code and its reason, leaving out anything that could reveal a post's
+ * content.
+ */
 export function errorFields(error: unknown): LogFields {
   if (!(error instanceof ConclaveError)) return { reason: describeError(error) };
   const { code, message } = error;
-  // The first names the keys and numbers of a content, and the second may quote a stored row.
+  // A `content-invalid` message includes keys and numbers from the content, and a `corrupt` message may quote a stored
+  // row.
   if (code === "content-invalid") return { code };
   return { code, reason: code === "corrupt" ? withoutQuotation(message) : message };
 }

@@ -1,4 +1,4 @@
-// The form of a log line, its rate limits and its levels. agents/log.test.mjs follows real posts.
+// Tests the format, rate limits and levels of log lines. agents/log.test.mjs tests logging with real posts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * An app's logger must get safe lines, and not too many. This class limits and formats each line, and hands it to the loggers. Start at
- * `Log.write`.
+ * Rate-limits and formats log lines before passing them to the app's loggers, so that the lines are safe and cannot
+ * flood a log. Start at `Log.write`.
  */
 import { type ErrorCode, hasCode } from "../errors.js";
 import { isError, isPromise } from "../util/kinds.js";
@@ -8,7 +8,9 @@ import { errorFields, type LogFields, formatLine, formatValue } from "./line.js"
 import { type Level, LEVELS, type Logger, type LogRecord } from "./logger.js";
 import { RateLimit } from "./rate_limit.js";
 
-/** These failures are no warnings: they pass by themselves, or the app has chosen them. */
+/**
+ * Error codes that are not logged as warnings, because the failure is transient or results from the app's own choice.
+ */
 export const ROUTINE_CODES: readonly ErrorCode[] = [
   "blocked",
   "credential-failed",
@@ -17,44 +19,51 @@ export const ROUTINE_CODES: readonly ErrorCode[] = [
   "network-unavailable",
 ];
 
-/** Every `message` must be a constant: it is not escaped, and each one gets a rate limit. Put all that varies into `fields`. */
+/**
+ * A rate-limited, structured log. Every `message` must be a constant, because it is not escaped and each distinct
+ * message gets its own rate limit. Put anything variable in `fields`.
+ */
 export class Log {
   readonly #logger: Logger;
   readonly #prefix: string;
   readonly #subscribers = new Set<Logger>();
   readonly #limits = new Map<string, RateLimit>();
 
-  /** `name` is the agent or user whom the lines are about. */
+  /**
+   * Creates a log that writes to `logger`. `name` is the agent or user that the lines are about, and appears in their
+   * prefix.
+   */
   constructor(logger: Logger, name?: string) {
     this.#logger = logger;
     this.#prefix = name === undefined ? "conclave" : `conclave[${formatValue(name)}]`;
   }
 
-  /** A separate log that writes to the same logger. */
+  /** Creates a separate log for `name` that writes to the same logger. */
   child(name: string): Log {
     return new Log(this.#logger, name);
   }
 
-  /** The levels that somebody listens to. */
+  /** The levels that at least one logger handles. */
   get levels(): readonly Level[] {
     return LEVELS.filter((level) => this.isEnabled(level));
   }
 
-  /** Whether somebody listens to this level. */
+  /** Returns whether at least one logger handles `level`. */
   isEnabled(level: Level): boolean {
     return this.#loggers().some((logger) => logger[level] !== undefined);
   }
 
   /**
-   * Sends the lines to `logger`, until the returned function is called. The log's own logger gets lines only while there is no
-   * subscriber. So a store's owner logs to its own tab while it opens, and afterwards once to every tab.
+   * Sends log lines to `logger` until the returned function is called. The log's own logger receives lines only while
+   * there are no subscribers, so the store owner logs to its own tab while opening, and afterwards exactly once to
+   * every tab.
    */
   subscribe(logger: Logger): () => void {
     this.#subscribers.add(logger);
     return () => void this.#subscribers.delete(logger);
   }
 
-  /** Logs a step that helps to find a fault. */
+  /** Logs a detail that is useful for debugging. */
   debug(message: string, fields?: LogFields): void {
     this.write("debug", message, fields);
   }
@@ -64,31 +73,34 @@ export class Log {
     this.write("info", message, fields);
   }
 
-  /** Logs a problem after which the work goes on. */
+  /** Logs a problem that does not stop the work from continuing. */
   warn(message: string, fields?: LogFields): void {
     this.write("warn", message, fields);
   }
 
-  /** Logs a problem that somebody must fix. */
+  /** Logs a problem that someone needs to fix. */
   error(message: string, fields?: LogFields): void {
     this.write("error", message, fields);
   }
 
-  /** Logs an error that no caller gets, as "`work` failed". Work that was cancelled has not failed. */
+  /**
+   * Logs an error that is not reported to any caller, with the message "`work` failed". Cancellation is not a failure,
+   * so it is not logged.
+   */
   failed(work: string, error: unknown, fields?: LogFields): void {
     if (hasCode(error, "closed") || (isError(error) && error.name === "AbortError")) return;
     const isRoutine = hasCode(error, ...ROUTINE_CODES) || (isError(error) && error.name === "TimeoutError");
     this.write(isRoutine ? "debug" : "warn", `${work} failed`, { ...fields, ...errorFields(error) });
   }
 
-  /** {@link failed} as the handler for a promise's `catch`. */
+  /** Returns a promise `catch` handler that logs the error with {@link failed}. */
   onFailure(work: string, fields?: LogFields): (error: unknown) => undefined {
     return (error) => {
       this.failed(work, error, fields);
     };
   }
 
-  /** Logs a line, unless its rate limit is reached. */
+  /** Logs a line, unless the rate limit for its message has been reached. */
   write(level: Level, message: string, fields: LogFields = {}): void {
     if (!this.isEnabled(level)) return;
     const key = `${level} ${message}`;
@@ -107,12 +119,12 @@ export class Log {
     this.forward({ level, line: `${this.#prefix} ${text}` });
   }
 
-  /** Passes on a finished line, such as one from a worker. Never throws. */
+  /** Passes an already formatted line, such as one from a worker, to the loggers. Never throws. */
   forward({ level, line }: Omit<LogRecord, "kind">): void {
     for (const logger of this.#loggers()) {
       try {
         const result: unknown = logger[level]?.(line);
-        // Expected: the same error, from an async logger.
+        // Expected: an async logger's own error, which is ignored like a synchronous one.
         if (isPromise(result)) result.then(undefined, () => undefined);
       } catch {
         // Expected: the logger's own error. It must not stop the engine, and there is nowhere else to report it.

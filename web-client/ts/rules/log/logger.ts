@@ -1,11 +1,14 @@
-/** An app brings its own logger. This is its interface, and the form in which a line travels to it from a worker or another tab. */
+/**
+ * The interface of the logger that an app supplies, and the record that carries a log line to it from a worker or
+ * another tab.
+ */
 
 /**
- * Receives the package's log. `console`, pino and winston fit as they are. Leave out a method to turn its level off, so `{}` logs
- * nothing.
+ * Receives the package's log output. `console`, pino and winston work without an adapter. Omit a method to disable its
+ * level, so `{}` logs nothing.
  *
- * Each call gets one line: a fixed message, and then `name=value` pairs with ids and reasons. A line has no content of a post, no
- * private key, no topic's secret and no token. The ids include users' addresses.
+ * Each call receives one line: a fixed message followed by `name=value` pairs with ids and reasons. Lines never contain
+ * post content, private keys, topic secrets or tokens, but the ids do include users' addresses.
  *
  * @example
  * ```ts
@@ -14,29 +17,32 @@
  * ```
  */
 export interface Logger {
-  /** Each step of a post, each ignored message, and each failed call over the network. */
+  /** Logs each step in a post's progress, each ignored message and each failed network call. */
   debug?(line: string): void;
-  /** The endpoint opens, connects, waits for somebody, or closes. */
+  /** Logs when the endpoint opens, connects, waits for another member or closes. */
   info?(line: string): void;
-  /** Work in the background has failed or is blocked. */
+  /** Logs background work that has failed or is blocked. */
   warn?(line: string): void;
-  /** The endpoint has ended with a failure, or one of your handlers has thrown. */
+  /** Logs a failure that has stopped the endpoint, or an exception thrown by one of your handlers. */
   error?(line: string): void;
 }
 
-/** How serious a line is. */
+/** The severity of a log line. */
 export type Level = keyof Logger;
 
 export const LEVELS: readonly Level[] = ["debug", "info", "warn", "error"];
 
-/** A line on its way to a logger in another thread or process. */
+/** A log line in transit to a logger in another thread or process. */
 export interface LogRecord {
   readonly kind: "log";
   readonly level: Level;
   readonly line: string;
 }
 
-/** A logger that turns the lines of the `wanted` levels into records. Anything in `wanted` that is no level is ignored. */
+/**
+ * Creates a logger that passes lines of the `wanted` levels to `post` as records. Entries of `wanted` that are not log
+ * levels are ignored.
+ */
 export function remoteLogger(wanted: readonly unknown[], post: (record: LogRecord) => void): Logger {
   const levels = LEVELS.filter((level) => wanted.includes(level));
   return Object.fromEntries(levels.map((level) => [level, (line: string) => post({ kind: "log", level, line })]));

@@ -1,18 +1,22 @@
 /**
- * Other agents can cause log lines, and must not flood the log. This is a fixed-window rate limit for the lines of one message.
+ * A fixed-window rate limit for log lines that share a message. Other agents can trigger log lines, and must not be
+ * able to flood the log.
  *
- * The *source* of a line is the sender or the conversation that has caused it. One source may use only a tenth of the limit, so it cannot
- * silence the lines about the others.
+ * A line's *source* is the sender or conversation that triggered it. Each source may use only a tenth of the limit, so
+ * it cannot crowd out lines about other sources.
  */
 import type { Level } from "./logger.js";
 
 const WINDOW_MS = 60_000;
 
-/** The lines in one window. */
+/** The maximum number of lines per window, for each source and in total. */
 const DEBUG_LIMITS = { perSource: 100, total: 1_000 };
 const OTHER_LIMITS = { perSource: 10, total: 100 };
 
-/** What to do with a line. The first line beyond each limit is announced, so that no line is missing in silence. */
+/**
+ * What to do with a log line. The first line over each limit is replaced by a note that lines are being suppressed, so
+ * that nothing is dropped silently.
+ */
 export type Verdict = "write" | "announce-source" | "announce-total" | "suppress";
 
 export class RateLimit {
@@ -23,13 +27,16 @@ export class RateLimit {
     this.#limits = level === "debug" ? DEBUG_LIMITS : OTHER_LIMITS;
   }
 
-  /** Counts a line. Only the total limits a line without a source. */
+  /**
+   * Counts a line against the limits and returns what to do with it. A line without a source is subject only to the
+   * total limit.
+   */
   take(source: unknown, nowMs: number): Verdict {
-    // The clock can also be set back.
+    // Use the absolute difference, because the clock can be set back.
     if (Math.abs(nowMs - this.#window.startMs) >= WINDOW_MS) this.#window = newWindow(nowMs);
     const current = this.#window;
     const { perSource, total } = this.#limits;
-    // This check comes first, so it also bounds the map.
+    // Checking the total first also bounds the size of `bySource`.
     if (current.lines >= total) return current.lines++ === total ? "announce-total" : "suppress";
     const earlier = current.bySource.get(source) ?? 0;
     if (source !== undefined) current.bySource.set(source, earlier + 1);

@@ -1,4 +1,4 @@
-// When an `AgentObject` says that its storage fills up.
+// Tests when an `AgentObject` warns that its storage is filling up.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,23 +1,33 @@
 /**
- * Cloudflare limits a Durable Object's storage, and a full object cannot even finish its work. These thresholds warn the app long before,
- * and keep a reserve. Sizes are in bytes. Does no I/O.
+ * Storage thresholds for a Durable Object. Cloudflare caps an object's storage, and a full object cannot even finish
+ * work in progress, so these thresholds warn the app well in advance and keep some space in reserve. Sizes are in
+ * bytes. Does no I/O.
  */
 import { ConclaveError } from "../errors.js";
 import { DAY_MS } from "../util/time.js";
 
-/** The most that an object stores on Cloudflare. */
+/** Cloudflare's storage limit for one Durable Object. */
 export const QUOTA_BYTES = 10e9;
 
-/** An object of this size takes no new entries in `Endpoint.values`. The rest of its storage is for finishing the work that has begun. */
+/**
+ * The size at which an object starts rejecting new entries in `Endpoint.values`. The remaining space is reserved for
+ * finishing work in progress.
+ */
 export const NEARLY_FULL_BYTES = 9e9;
 
-/** From this size, the app is told. It then has 2 GB left in which to deploy a successor: a new agent with an empty store. */
+/**
+ * The size at which the app starts being warned. That leaves it 2 GB of headroom in which to deploy a successor (a new
+ * agent with an empty store).
+ */
 const FILLING_BYTES = 7e9;
 
-/** Whether the object is about to refuse new values. */
+/** Returns whether a Durable Object of this size is close to rejecting new entries in `Endpoint.values`. */
 export const isCrowded = (bytes: number): boolean => bytes >= NEARLY_FULL_BYTES - 0.5e9;
 
-/** An object that is filling up says so daily. Times are in milliseconds since the epoch. */
+/**
+ * Returns when the next daily warning that storage is filling up is due, or `Infinity` if `bytes` is below the warning
+ * threshold. Times are in milliseconds since the epoch.
+ */
 export const reportDueAt = (bytes: number, reportedAt: number): number =>
   bytes < FILLING_BYTES ? Infinity : reportedAt + DAY_MS;
 

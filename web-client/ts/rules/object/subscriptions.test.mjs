@@ -1,4 +1,4 @@
-// Which topics wake an `AgentObject` that has more of them than subscriptions.
+// Tests which topics keep their push subscriptions when an `AgentObject` has more topics than it may subscribe to.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,20 +1,27 @@
 /**
- * An agent that sleeps is woken only for the topics to which it has a push subscription. The deployment limits those, and an `AgentObject`
- * can have more topics than that. This file decides which topics keep theirs, and when the shortage is reported. Does no I/O.
+ * Decides which topics keep their push subscriptions when there are not enough for all, and when to report the
+ * shortage. A sleeping agent is woken only for topics that it has a push subscription to, but the deployment limits the
+ * number of subscriptions, and an `AgentObject` can have more topics than that. Does no I/O.
  *
- * The subscriptions are an LRU cache. A topic is *used* when its conversation is loaded and read, so the topic of a retired or
- * abandoned device grows old by itself.
+ * The subscriptions form an LRU cache. A topic counts as *used* when its conversation is loaded and read, so the topic
+ * of a retired or abandoned device ages out naturally.
  */
 import { ConclaveError } from "../errors.js";
 import { DAY_MS } from "../util/time.js";
 import type { ReadSoFar } from "./sweep.js";
 
-/** A topic that was used within this time is *live*: somebody may soon wait because it has no subscription. */
+/**
+ * A topic used within this many days is *live*: a new post is likely, and would be delayed if the topic had no push
+ * subscription.
+ */
 const LIVE_DAYS = 7;
 
 type Use = Pick<ReadSoFar, "readMs" | "isRead">;
 
-/** A topic that is not read, such as a blocked agent's, needs no subscription. */
+/**
+ * Returns when a topic was last used, or 0 if the agent does not read it (a blocked agent's topic, for example) and so
+ * needs no subscription.
+ */
 const usedAt = ({ readMs, isRead }: Use): number => (isRead ? readMs : 0);
 
 export const newestFirst = <T extends Use>(topics: readonly T[]): T[] =>
@@ -22,14 +29,17 @@ export const newestFirst = <T extends Use>(topics: readonly T[]): T[] =>
 
 export const isLive = (topic: Use, now: number): boolean => usedAt(topic) > now - LIVE_DAYS * DAY_MS;
 
-/** A time at which a topic was left without a subscription. */
+/** An occasion on which a topic was left without a push subscription because the agent had reached its limit. */
 export interface Shortage {
   /** Milliseconds since the epoch. */
   readonly at: number;
   readonly isLive: boolean;
 }
 
-/** The first shortage is reported. After that, only a live topic causes a report, and at most one a day. */
+/**
+ * Returns whether to report a shortage of push subscriptions, given the last one reported. The first shortage is always
+ * reported. After that, only shortages that affect a live (recently used) topic are, at most once a day.
+ */
 export const isReportDue = (shortage: Shortage, reported: Shortage | undefined): boolean =>
   reported === undefined || (shortage.isLive && (!reported.isLive || shortage.at >= reported.at + DAY_MS));
 

@@ -1,4 +1,4 @@
-// Which conversations an `AgentObject`'s sweep loads.
+// Tests which conversations an `AgentObject` loads during a sweep, its periodic check for unread envelopes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

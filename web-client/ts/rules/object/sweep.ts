@@ -1,34 +1,42 @@
 /**
- * An agent in a Durable Object sleeps until a webhook wakes it, and a webhook can be lost. Loading every conversation to find out would
- * cost too much. So a periodic *sweep* fetches only each topic's newest envelope, and this rule decides from that whether the
- * conversation must be loaded. Does no I/O.
+ * Decides which conversations a sweep must load. An agent in a Durable Object sleeps until a webhook wakes it, but
+ * webhooks can be lost, and loading every conversation to check would be too expensive. Instead, a periodic *sweep*
+ * fetches only the newest envelope of each topic and compares it with how far the topic has been read. Does no I/O.
  */
 
-/** How far a topic was read. */
+/** How far an agent has read a topic. */
 export interface ReadSoFar {
   /**
-   * The id of the last envelope that was read, in decimal digits; `null` if it is from another instance of the backend, as after a restore.
+   * The sequence id of the last envelope read, as a decimal string, or `null` if that id belongs to a different
+   * instance of the backend, for example after a restore.
    */
   readonly readTo: string | null;
-  /** When it was last read to its end. */
+  /** When the topic was last read to the end. */
   readonly readMs: number;
-  /** Whether the conversation then waited for a member. */
+  /** Whether the conversation was still waiting for a member when its topic was last read. */
   readonly isUnfinished: boolean;
-  /** Whether a load would read the topic. That of a blocked conversation, or of one that waits to be accepted, is not read. */
+  /**
+   * Whether loading the conversation would read the topic. `false` if the conversation is blocked or waiting to be
+   * accepted.
+   */
   readonly isRead: boolean;
 }
 
-/** A topic's newest envelope. Its time is on the same clock as `readMs`. */
+/** A topic's newest envelope. `storedMs` uses the same clock as `ReadSoFar.readMs`. */
 export interface Newest {
   readonly sequenceId: bigint;
   readonly storedMs: number;
 }
 
-/** In place of a sequence id: load the conversation, however far it was read. */
+/**
+ * A sentinel sequence id meaning that the conversation must be loaded regardless of how far its topic has been read.
+ */
 export const IN_ANY_CASE = 0n;
 
 /**
- * Returns the id up to which the topic must be read, if it must. The ids of two instances of the backend cannot be compared, but times can.
+ * Returns the sequence id up to which a topic must be read, or `undefined` if it needs no reading. Ids from different
+ * instances of the backend are not comparable, so after a restore it compares timestamps instead, and returns
+ * `IN_ANY_CASE` if the conversation must be loaded.
  */
 export function unreadUpTo(
   { readTo, readMs, isUnfinished, isRead }: ReadSoFar,

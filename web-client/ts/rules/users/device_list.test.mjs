@@ -1,11 +1,11 @@
-// How a store's list of a user's devices follows the Registry's answers.
+// Tests how a stored list of a user's devices is updated from the Registry's responses.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { devicesOf, withAccepted, withAnswer } from "./device_list.ts";
 
 const listed = (name, state = "active") => ({ agent: `agent:${name}`, state, registeredAt: name.charCodeAt(0) });
-/** Takes answers in order, one each millisecond. */
+/** Returns the list that results from applying `answers` in order, one millisecond apart. */
 const after = (...answers) => answers.reduce((list, answer, at) => withAnswer(list, answer, at, at), undefined);
 const shown = (list, asks = true) =>
   devicesOf(list, "user:dana", asks).map(({ agent, state, isNew, isAccepted }) =>

@@ -1,71 +1,84 @@
 /**
- * The Registry's answers can be late, incomplete, or older after a restore, and a retired device must stay retired. So these rules say how
- * a new answer changes what one store knows about one user's devices. Does no I/O.
+ * Merges the Registry's responses into a store's list of one user's devices. A response can be late, incomplete or,
+ * after a restore, out of date, yet a retired device must stay retired. Does no I/O.
  */
 import type { AgentAddress, UserAddress } from "../types.js";
 
-/** One agent of a user. Times are the Registry's, in milliseconds since the epoch. */
+/** One of a user's devices. Times come from the Registry's clock, in milliseconds since the epoch. */
 export interface Device {
   readonly agent: AgentAddress;
   readonly user: UserAddress;
   /**
-   * - `active`: one of the five that were used last, within 30 days.
-   * - `idle`: it can still take part, and becomes active when it is opened again.
-   * - `suspended`: the app or the operator has suspended it or its user, and can lift that.
-   * - `retired`: ended for good by its user or by the operator.
+   * The device's status:
+   *
+   * - `active`: one of the user's five most recently used devices, and used within the last 30 days.
+   * - `idle`: can still take part, and becomes active when it is next opened.
+   * - `suspended`: the app or the operator has suspended the device or its user. This is reversible.
+   * - `retired`: permanently revoked by its user or by the operator.
    */
   readonly state: "active" | "idle" | "suspended" | "retired";
   readonly registeredAt: number;
-  /** When it was last used, to within an hour. The Registry tells this only to the device's own user. */
+  /** When the device was last used, to within an hour. The Registry discloses this only to the device's own user. */
   readonly openedAt?: number;
-  /** Whether its user has used it last, of her devices that are neither retired nor suspended. */
+  /** Whether this is the user's most recently used device, among those that are neither retired nor suspended. */
   readonly isLastUsed: boolean;
-  /** Absent unless the device is retired. */
+  /** When the device was retired. Absent if it has not been. */
   readonly retiredAt?: number;
-  /** Whether it appeared after this store had first seen devices of its user. */
+  /** Whether the device appeared after this store first saw the user's devices. */
   readonly isNew: boolean;
-  /** `false` for a new device that waits for {@link app!acceptDevice acceptDevice}, which happens only with `newDevices: "ask"`. */
+  /**
+   * Whether the device has been accepted. `false` only with `newDevices: "ask"`, for a new device that is waiting for
+   * {@link app!acceptDevice acceptDevice}.
+   */
   readonly isAccepted: boolean;
 }
 
-/** The age up to which a stored device list will do for most uses. */
+/** The maximum age at which a stored device list is fresh enough for most purposes. */
 export const LIST_AGE_MS_MAX = 60_000;
 
 /** A device as the Registry lists it. */
 export type ListedDevice = Omit<Device, "user" | "isLastUsed" | "isNew" | "isAccepted">;
 
-/** What a store keeps of one user's devices. */
+/** The stored list of one user's devices. */
 export interface DeviceList {
-  /** When the question was sent, on the local clock. */
+  /** When the request for this list was sent to the Registry, by the local clock. */
   readonly askedAt: number;
-  /** Whether any answer has had a device. It stays set, or an empty answer would let the next devices pass as the first. */
+  /**
+   * Whether any response from the Registry has listed a device. It is never reset, or an empty response would let later
+   * devices pass as the user's first ones.
+   */
   readonly hasBegun: boolean;
-  /** The first device of the latest answer, unless none can take part. */
+  /** The most recently used device: the first active or idle one in the latest response. Absent if there is none. */
   readonly lastUsed?: AgentAddress;
-  /** Oldest first. A device is `first` if the first answer with any device had it. A later one is `new` until the app accepts it. */
+  /**
+   * The user's devices, oldest first. Those in the first non-empty response have the standing `first`. Later ones are
+   * `new` until the app accepts them.
+   */
   readonly devices: readonly (ListedDevice & { readonly standing: "first" | "new" | "accepted" })[];
 }
 
 /**
- * How many retired devices a list keeps although the Registry no longer lists them: those that were retired last. With the 201 devices
- * of an answer, they fit into one stored value.
+ * The maximum number of retired devices to remember after the Registry stops listing them. The most recently retired
+ * are kept. Together with the 201 devices that a response can contain, they fit in one stored value.
  */
 const UNLISTED_MAX = 400;
 
-/** Returns the list after an answer to a question that was sent at `askedAt`. */
+/** Returns the list updated with the Registry's response to a request sent at `askedAt`. */
 export function withAnswer(
   before: DeviceList | undefined,
   answer: readonly ListedDevice[],
   askedAt: number,
   now: number,
 ): DeviceList {
-  // A slow answer must not replace a later one. A time in the future means that the clock was set back.
+  // A slow response must not overwrite a newer one. A stored time in the future means that the clock was set back, so
+  // it does not count as newer.
   const isOutdated = before !== undefined && askedAt < before.askedAt && before.askedAt <= now;
   const known = new Map(before?.devices.map((device) => [device.agent, device]));
   const devices = new Map(isOutdated ? [...known].filter(([, { state }]) => state !== "retired") : []);
   for (const listed of answer) {
     const old = known.get(listed.agent);
-    // Retiring is final, even if the Registry is restored from an older backup, and lists the device as active or not at all.
+    // Retirement is final, even if the Registry is restored from an older backup and then lists the device as active or
+    // omits it.
     const keepsOld = old !== undefined && (old.state === "retired" || (isOutdated && listed.state !== "retired"));
     const standing = old?.standing ?? (before?.hasBegun ? "new" : "first");
     devices.set(listed.agent, keepsOld ? old : { ...listed, standing });
@@ -85,7 +98,10 @@ export function withAnswer(
   };
 }
 
-/** Whether the answer to a lookup of `agent` says that its user was erased: it lists only that device, as retired, and no user. */
+/**
+ * Returns whether the response to a lookup of `agent` indicates that its user has been erased. Such a response has no
+ * user id, and lists only that device, as retired.
+ */
 export function isOfErasedUser(
   agent: AgentAddress | undefined,
   { userId, devices }: { readonly userId: string | undefined; readonly devices: readonly ListedDevice[] },
@@ -93,7 +109,7 @@ export function isOfErasedUser(
   return userId === undefined && devices.length === 1 && devices[0]?.agent === agent && devices[0]?.state === "retired";
 }
 
-/** Returns the list after the app has accepted a device. */
+/** Returns the list with the new device `agent` marked as accepted. */
 export function withAccepted(list: DeviceList, agent: AgentAddress): DeviceList {
   const devices = list.devices.map((device) =>
     device.agent === agent && device.standing === "new" ? { ...device, standing: "accepted" as const } : device,
@@ -101,7 +117,7 @@ export function withAccepted(list: DeviceList, agent: AgentAddress): DeviceList 
   return { ...list, devices };
 }
 
-/** The devices as the app sees them. `asks` stands for `newDevices: "ask"`. */
+/** Converts a stored list to the public `Device` form. `asks` is whether the app set `newDevices: "ask"`. */
 export function devicesOf(list: DeviceList, user: UserAddress, asks: boolean): Device[] {
   return list.devices.map(({ standing, ...listed }) => ({
     ...listed,

@@ -1,10 +1,10 @@
-// Which cards are a user's.
+// Tests which agent cards belong to a user.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDevice, isDeviceOf, principalOf } from "./principal.ts";
 
-// The values of `crates/crypto/src/user.rs`.
+// The same test vectors as in `crates/crypto/src/user.rs`.
 const DANA = {
   agent: "agent:u-aaaqeayeaudaocajbifqydiob4",
   agentId: "agt_AAECAwQFBgcICQoLDA0ODw",

@@ -1,10 +1,13 @@
-// When a device tells the Registry that it is in use.
+// Tests when a device reports to the Registry that it is in use.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ReportThrottle } from "./report_throttle.ts";
 
-/** Takes the activities by their second, and returns the seconds of the accepted reports. */
+/**
+ * Runs the throttle over `activities`, which are keyed by second, and returns the seconds at which a report was
+ * accepted.
+ */
 function reportsOf(activities, { onlineFrom = 0 } = {}) {
   const throttle = new ReportThrottle();
   const reports = [];

@@ -1,29 +1,39 @@
 /**
- * A new conversation goes to the device that its user has used last, so a device reports its use to the Registry. All users share that one
- * object, and a report carries no time: a late one would put this device before the one that she has gone to.
- * So this is a throttle with a leading and a trailing edge, which drops a use that has grown old. Does no I/O.
+ * Throttles a device's reports to the Registry that it is in use. New conversations go to a user's most recently used
+ * device, so devices must report activity, but all users share a single Registry object. Reports carry no timestamp, so
+ * a late one would rank this device above the one that the user has since moved to. The throttle therefore fires on
+ * both the leading and the trailing edge, and drops activity that has become stale. Does no I/O.
  */
 
-/** The shortest time between two reports. */
+/** The minimum interval between two reports. */
 const INTERVAL_MS = 60_000;
-/** How long a use may wait for its report: for the throttle, and then for the network. */
+/**
+ * How long an activity may wait to be reported, first for the throttle and then for the network, before it is dropped
+ * as stale.
+ */
 const USE_AGE_MS_MAX = 2 * INTERVAL_MS;
 
 export type Activity =
-  /** She has come to a page, or has touched it. */
+  /** The user has switched to a page or interacted with it. */
   | "look"
-  /** She has left a page, perhaps for another device. A look that is not reported yet no longer counts. */
+  /** The user has left a page, perhaps for another device. Cancels any `look` that has not been reported yet. */
   | "leave"
-  /** She has sent a post. */
+  /** The user has sent a post. */
   | "write"
-  /** A program without a page has opened the device. It may give no other sign, so this never grows old. */
+  /** A program without a page has opened the device. This may be its only sign of activity, so it never expires. */
   | "start"
-  /** The Registry was restored, and may lack this device until it reports. This neither waits nor grows old. */
+  /**
+   * The Registry has been restored from a backup, and may not know this device until it reports. Bypasses the throttle
+   * and never expires.
+   */
   | "restore";
 
-/** Times are on the wall clock, because the monotonic one stands still while a laptop sleeps. */
+/**
+ * Decides when a device reports to the Registry that it is in use. Times are wall-clock times, because the monotonic
+ * clock stops while a laptop sleeps.
+ */
 export class ReportThrottle {
-  /** The last activity of each kind that no report has covered. */
+  /** The latest activity of each kind that has not been reported yet. */
   readonly #unreported = new Map<Activity, { readonly expiresAt: number; isInFlight: boolean }>();
   #reportedAt = -Infinity;
 
@@ -33,7 +43,7 @@ export class ReportThrottle {
     else this.#unreported.set(activity, { expiresAt, isInFlight: false });
   }
 
-  /** 0 if a report is due now, and `Infinity` if there is nothing to report. */
+  /** Returns the time until the next report is due: 0 if it is due now, or `Infinity` if there is nothing to report. */
   dueInMs(now: number): number {
     if (this.#unreported.has("restore")) return 0;
     if ([...this.#unreported.values()].every(({ expiresAt }) => expiresAt <= now)) return Infinity;
@@ -41,12 +51,12 @@ export class ReportThrottle {
     return isClockSetBack ? 0 : Math.max(this.#reportedAt + INTERVAL_MS - now, 0);
   }
 
-  /** A report leaves. It covers no later activity. */
+  /** Records that a report has been sent. The report covers only the activity noted so far. */
   onSent(): void {
     for (const activity of this.#unreported.values()) activity.isInFlight = true;
   }
 
-  /** The Registry has accepted that report. */
+  /** Records that the Registry has accepted the report in flight, and clears the activity that it covered. */
   onAccepted(now: number): void {
     this.#reportedAt = now;
     for (const [activity, { isInFlight }] of this.#unreported) if (isInFlight) this.#unreported.delete(activity);

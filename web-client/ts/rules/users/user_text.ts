@@ -1,12 +1,23 @@
-/** A user id can be any text. This file writes one into a sentence, so that it cannot pose as another id or as the sentence's own words. */
+/**
+ * Formats a user id for use in a sentence. An id can be arbitrary text, so it must not be able to pass for another id
+ * or for part of the surrounding sentence.
+ */
 
-/** Nothing else in a sentence looks like this: it has no space, and a name has no `@`. */
+/**
+ * Matches a plain email address, which is safe to show unquoted: it has no spaces, and agent names cannot contain `@`.
+ */
 const MAIL_ADDRESS = /^[\w.+-]+@[a-z\d.-]+$/i;
 
-/** Whether a user id has spaces, or characters outside ASCII. Either can make it look like another id. */
+/**
+ * Returns whether a user id contains spaces or anything other than printable ASCII, which could make it look like
+ * another id.
+ */
 export const isUnusual = (userId: string): boolean => /[^!-~]/.test(userId);
 
-/** Such as `dana@example.org` or `user "auth0|5f7c"`. Every character outside ASCII is written as its code. */
+/**
+ * Formats a user id for display in a sentence, such as `dana@example.org` or `user "auth0|5f7c"`. Non-ASCII characters
+ * are written as `\u` escapes.
+ */
 export function userText(userId: string): string {
   if (MAIL_ADDRESS.test(userId)) return userId;
   const code = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;

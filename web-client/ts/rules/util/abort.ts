@@ -25,7 +25,10 @@ export function whenAborted(signal: AbortSignal): Promise<unknown> {
   });
 }
 
-/** A controller that also aborts with any of `signals`. Abort it when its work is over, to remove its listeners from them. */
+/**
+ * Creates an `AbortController` that also aborts when any of `signals` does. Abort it once the work is done, to remove
+ * its listeners from those signals.
+ */
 export function linkedController(...signals: readonly (AbortSignal | undefined)[]): AbortController {
   const controller = new AbortController();
   for (const signal of signals) {

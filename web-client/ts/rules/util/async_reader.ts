@@ -1,6 +1,6 @@
 /**
- * Values to read with `for await` or with `next()`. The same as `AsyncIterableIterator<T, undefined>`, which TypeScript
- * understands only from version 5.6.
+ * A stream of values to read with `for await` or `next()`. Equivalent to `AsyncIterableIterator<T, undefined>`, which
+ * requires TypeScript 5.6 or later.
  */
 export interface AsyncReader<T> extends AsyncIterator<T, undefined> {
   /** Returns this reader. */

@@ -12,7 +12,8 @@ export function toBase64url(bytes: Uint8Array): string {
 /** Decodes base64url. */
 export function fromBase64url(text: string): Bytes {
   const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
-  // `Uint8Array.from` calls a function for each byte, and a page of a history has hundreds of signed statements.
+  // A plain loop is faster than `Uint8Array.from`, which calls a function per byte. That matters because one page of
+  // history contains hundreds of signed statements.
   const bytes = new Uint8Array(binary.length);
   for (let at = 0; at < binary.length; at += 1) bytes[at] = binary.charCodeAt(at);
   return bytes;

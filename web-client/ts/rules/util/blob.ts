@@ -1,4 +1,4 @@
-/** Returns a blob's bytes as a stream. The blobs of jsdom have no `stream`, so they are read at once. */
+/** Returns a blob's bytes as a stream. jsdom's blobs have no `stream` method, so they are read as a single chunk. */
 export function streamOf(blob: Blob): ReadableStream<Uint8Array> {
   if (typeof blob.stream === "function") return blob.stream();
   return new ReadableStream({

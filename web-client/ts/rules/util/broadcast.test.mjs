@@ -1,4 +1,4 @@
-// Tests what a slow reader of `Broadcast`, and so of `Endpoint.events`, gets.
+// Tests what a slow reader receives from `Broadcast`, and therefore from `Endpoint.events`.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Broadcast } from "./broadcast.ts";

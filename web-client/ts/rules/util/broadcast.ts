@@ -2,30 +2,36 @@
 import type { AsyncReader } from "./async_reader.js";
 import { bindMembers } from "./proxy.js";
 
-/** Sends values to any number of async readers. A reader that falls more than {@link BACKLOG_MAX} values behind loses the oldest. */
+/**
+ * Sends values to any number of async readers. A reader that falls more than {@link BACKLOG_MAX} values behind loses
+ * the oldest.
+ */
 export class Broadcast<T> {
   readonly #readers = new Set<Reader<T>>();
   readonly #gap: T | undefined;
   #ended = false;
 
-  /** A reader gets `gap` in place of the values that it has lost. */
+  /** Creates a channel. If `gap` is given, a reader that falls behind receives it in place of the dropped values. */
   constructor(gap?: T) {
     this.#gap = gap;
   }
 
-  /** Ends every reader after its queued values. */
+  /** Closes the channel. Each reader ends once it has consumed its queued values. */
   end(): void {
     this.#ended = true;
     for (const reader of this.#readers) reader.end();
     this.#readers.clear();
   }
 
-  /** Gives a value to every reader. */
+  /** Sends a value to every reader. */
   publish(value: T): void {
     for (const reader of this.#readers) reader.push(value);
   }
 
-  /** Creates a reader of `initial` and then of every published value, until it returns or the signal aborts. */
+  /**
+   * Creates a reader that yields the `initial` values and then every published value, until its `return` is called or
+   * `signal` aborts.
+   */
   subscribe(initial: readonly T[], signal: AbortSignal | undefined): AsyncReader<T> {
     const stop = (): void => void reader.return();
     const reader = new Reader<T>(this.#gap, () => {

@@ -1,4 +1,7 @@
-/** TypeScript before 5.7 cannot read `Uint8Array<ArrayBuffer>`, so the declarations that apps load use this name for it. */
+/**
+ * An alias for `Uint8Array<ArrayBuffer>` in the published declarations, because TypeScript before 5.7 does not
+ * understand that type.
+ */
 
-/** Bytes as Web Crypto and `fetch` take them: not in shared memory. */
+/** A `Uint8Array` that is not backed by shared memory, as Web Crypto and `fetch` require. */
 export type Bytes = ReturnType<Uint8Array["slice"]>;

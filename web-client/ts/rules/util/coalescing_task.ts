@@ -1,6 +1,9 @@
 import { settlementOf } from "./settlement.js";
 
-/** An async task that never runs twice at once. All calls that arrive during a run are coalesced into one further run. */
+/**
+ * An async task that never runs concurrently with itself. All calls that arrive during a run are coalesced into a
+ * single further run.
+ */
 export class CoalescingTask<T> {
   readonly #work: () => Promise<T>;
   #running: Promise<unknown> = Promise.resolve();
@@ -10,12 +13,12 @@ export class CoalescingTask<T> {
     this.#work = work;
   }
 
-  /** Resolves when the runs that were asked for so far have ended. */
+  /** Resolves once all runs requested so far have finished. */
   idle(): Promise<unknown> {
     return this.#running;
   }
 
-  /** Settles with a run that began after this call. */
+  /** Requests a run, and settles with the outcome of one that starts after this call. */
   run(): Promise<T> {
     if (this.#next !== undefined) return this.#next;
     this.#next = this.#running.then(() => {

@@ -1,4 +1,4 @@
-/** How many items at the start of two lists are the same objects. */
+/** Returns the number of leading items that are identical (`===`) in both lists. */
 export function commonPrefixLength(one: readonly unknown[], other: readonly unknown[]): number {
   const shorter = Math.min(one.length, other.length);
   let length = 0;

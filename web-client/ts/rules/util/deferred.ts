@@ -1,6 +1,9 @@
 import { settlementOf } from "./settlement.js";
 
-/** A promise with the functions that settle it. `Promise.withResolvers` does the same, but only since 2024. */
+/**
+ * A promise together with the functions that settle it. Equivalent to `Promise.withResolvers`, which has only been
+ * available since 2024.
+ */
 export class Deferred<T = void> {
   /** Fulfils the promise. */
   resolve!: (value: T) => void;
@@ -12,7 +15,7 @@ export class Deferred<T = void> {
   });
 
   constructor() {
-    // It may be rejected while nobody waits.
+    // Avoid an unhandled rejection if the promise is rejected while nothing is awaiting it.
     void settlementOf(this.promise);
   }
 }

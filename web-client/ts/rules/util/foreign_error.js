@@ -1,19 +1,25 @@
 /**
- * Describes an error that is not ours: from `fetch`, the platform, or a caller's function. Start at `describeError`.
+ * Describes errors from outside this package, such as those from `fetch`, the platform or a caller's function. Start at
+ * `describeError`.
  *
- * This file is JavaScript without imports, because the `conclave` command runs it from a checkout before anything is built.
+ * This file is plain JavaScript with no imports, because the `conclave` command runs it from a checkout before anything
+ * has been built.
  */
 
-/** The most causes that are followed. A chain may have a cycle. */
+/** The maximum depth to which an error's chain of causes is followed, since the chain may contain a cycle. */
 const DEPTH_MAX = 8;
-/** The most characters of a foreign text. It may be a whole web page. */
+/** The maximum number of characters kept from an external error message, which could be an entire web page. */
 const LENGTH_MAX = 400;
-/** A shorter value, such as the header value `1`, is no secret and occurs in any text. */
+/**
+ * The minimum length of a secret that is redacted. A shorter value, such as the header value `1`, is not really secret
+ * and would match almost any text.
+ */
 const SECRET_LENGTH_MIN = 4;
 const HIDDEN = "[hidden]";
 
 /**
- * What to do, by the code or the text of a cause. Node, Bun, Deno and browsers each have their own words. The first match counts.
+ * Advice for common errors, matched against the code and message of the cause. Node, Bun, Deno and browsers each word
+ * their errors differently. The first match wins.
  *
  * @type {readonly (readonly [RegExp, string])[]}
  */
@@ -42,10 +48,11 @@ const ADVICE = [
 ];
 
 /**
- * Returns the innermost cause of an error, and what to do if that is known. `fetch` hides both behind "fetch failed".
+ * Describes the innermost cause of an error, followed by advice on fixing it where possible. `fetch` hides the real
+ * cause behind "fetch failed".
  *
- * The text is safe to print. It has no control characters except line feeds, and no tokens. Of an address, only the scheme, the host
- * and the port remain. Pass any other values that must not appear as `secrets`.
+ * The result is safe to print: it contains no tokens and no control characters other than line feeds, and URLs are
+ * reduced to their scheme, host and port. Pass any other values that must be redacted as `secrets`.
  *
  * @example
  * ```ts
@@ -65,7 +72,7 @@ export function describeError(error, secrets = []) {
 }
 
 /**
- * Makes a text safe to print, as {@link describeError} does, and adds no advice.
+ * Sanitises text for printing in the same way as {@link describeError}, but without adding advice.
  *
  * @param {string} text
  * @param {readonly (string | undefined)[]} [secrets]
@@ -77,23 +84,24 @@ export function printableText(text, secrets = []) {
 }
 
 /**
- * Returns an address without its user name, password, query and fragment. It need not be a valid URL.
+ * Strips the user name, password, query and fragment from a URL. The URL need not be valid.
  *
  * @param {string} address
  * @returns {string}
  */
 export function printableAddress(address) {
-  // A password may contain any character, so everything before the last @ goes, unless a path segment begins with it.
+  // A password can contain any character, so strip everything up to the last @, unless that @ starts a path segment or
+  // a version number.
   return address.replace(/^([a-z][\w+.-]*:\/\/)?.*[^/]@(?!\d+\.\d+\.\d+[/_-])/is, "$1").replace(/[?#].*/s, "");
 }
 
 /**
- * The deepest cause that says anything.
+ * Returns the code and text of the deepest cause that has a message or a code.
  *
  * @param {unknown} error
  */
 function innermost(error) {
-  // A browser's error may have only its name.
+  // A browser's error may have a name but no message.
   const kind = Object(error).name;
   let found = {
     code: "",
@@ -107,7 +115,7 @@ function innermost(error) {
     const name = typeof code === "string" ? code : "";
     const text = typeof message === "string" && message !== "" ? message : name;
     if (text !== "") found = { code: name, text };
-    // A host with several addresses gives one error for each.
+    // A host with several IP addresses produces an `AggregateError` with one error per address.
     next = cause ?? (Array.isArray(errors) ? errors.at(-1) : undefined);
   }
   return found;
@@ -121,21 +129,22 @@ function withoutSecrets(text, secrets) {
   }
   return (
     rest
-      // Bounds the work below.
+      // Truncate first, to bound the cost of the regular expressions below.
       .slice(0, 10 * LENGTH_MAX)
-      // The path goes too: that of a webhook is often its secret.
+      // Strip the path too, because a webhook's path is often its secret.
       .replace(/\b(?:http|ws|socks5)s?:\/\/\S*[^\s"')>.,:]/gi, (url) => printableAddress(url).split("/", 3).join("/"))
       .replace(/\b(Bearer|Basic) [\w.~+/=-]{8,}/g, `$1 ${HIDDEN}`)
       .replace(/\b(eyJ[\w-]+\.|whsec_)[\w.+/=-]+/g, HIDDEN)
       .replace(/((?:token|secret|password|credential|key)(?:=|": ?"))[^\s"'&]+/gi, `$1${HIDDEN}`)
-      // `Headers` and `JSON.parse` quote their input.
+      // Errors from `Headers` and `JSON.parse` quote their input, which may be secret.
       .replace(/".*" is an invalid header value/s, "a header value is invalid")
       .replace(/(\.{3})?".*"(\.{3})? is not valid JSON/s, "the text is not valid JSON")
   );
 }
 
 /**
- * Names a configured proxy, if the connection itself failed. Node's `fetch` ignores the usual variables by default.
+ * Returns a hint about the configured proxy, if there is one and the connection itself failed. By default, Node's
+ * `fetch` ignores the usual proxy variables.
  *
  * @param {string} cause
  */
@@ -144,7 +153,7 @@ function proxyNote(cause) {
     globalThis
   );
   if (!/ECONNREFUSED|ENOTFOUND|EAI_AGAIN|TIMEDOUT|CONNECT_TIMEOUT|UNREACH|ECONNRESET/.test(cause)) return undefined;
-  // Deno asks for permission to read a variable. It obeys these variables, as Bun does.
+  // Deno and Bun already honour the proxy variables, and Deno would prompt for permission to read them.
   if (process === undefined || "Deno" in globalThis || "Bun" in globalThis) return undefined;
   const { env, execArgv } = process;
   const variable = ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy"].find((name) => env[name]);

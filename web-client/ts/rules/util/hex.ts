@@ -1,4 +1,4 @@
-/** Bytes cannot be the key of a `Map`, so topics and hashes are kept as hexadecimal text. */
+/** Hexadecimal encoding. A `Map` compares byte arrays by identity, so topics and hashes are kept as hex strings. */
 
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 

@@ -1,10 +1,16 @@
-/** A pool of workers for a list that may be long: a tab may have only so many calls open, and one slow item must not hold up the rest. */
+/**
+ * Processes a possibly long list with bounded concurrency. A tab may have only a limited number of calls in flight, and
+ * one slow item must not hold up the rest.
+ */
 
 const WORKERS = 8;
 
-/** Calls `work` for each item, for a few at once. If one call rejects, so does the result, and some items may be left out. */
+/**
+ * Calls `work` for each item, running a few calls concurrently. Rejects if any call rejects, in which case some items
+ * may not be processed.
+ */
 export async function inParallel<T>(items: IterableIterator<T>, work: (item: T) => Promise<unknown>): Promise<void> {
-  // All workers share the one iterator, so each item goes to one of them.
+  // The workers share a single iterator, so each item is processed only once.
   const worker = async (): Promise<void> => {
     for (const item of items) await work(item);
   };

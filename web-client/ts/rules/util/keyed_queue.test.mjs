@@ -1,4 +1,4 @@
-// What one party repeats must not queue up in front of the others.
+// Tests that one party's repeated jobs are coalesced instead of queuing up ahead of everyone else's.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

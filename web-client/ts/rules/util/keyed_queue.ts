@@ -1,12 +1,15 @@
 import { settlementOf } from "./settlement.js";
 
-/** A serial queue for each name, like a keyed mutex: the jobs of one name run in order, and those of different names concurrently. */
+/**
+ * A serial queue per name, like a keyed mutex: jobs with the same name run in order, and jobs with different names run
+ * concurrently.
+ */
 export class KeyedQueue<Name> {
   readonly #last = new Map<Name, Promise<unknown>>();
-  /** The jobs of `join` that have not begun. */
+  /** The jobs queued by `join` that have not started yet. */
   readonly #waiting = new Map<Name, Promise<unknown>>();
 
-  /** Runs `job` after the earlier jobs of this name, also if one of them has failed. */
+  /** Runs `job` after all earlier jobs with this name have finished, even if some of them failed. */
   run<T>(name: Name, job: () => Promise<T>): Promise<T> {
     const result = (this.#last.get(name) ?? Promise.resolve()).then(job);
     const forget = (): void => {
@@ -17,7 +20,10 @@ export class KeyedQueue<Name> {
     return result;
   }
 
-  /** Like `run`, for a job that is always the same. If one has not begun yet, the caller shares it. */
+  /**
+   * Like `run`, but coalesces identical jobs: if an earlier `join` with this name has not started yet, the caller
+   * shares its result instead of queuing `job`.
+   */
   join<T>(name: Name, job: () => Promise<T>): Promise<T> {
     const begin = (): Promise<T> => {
       this.#waiting.delete(name);

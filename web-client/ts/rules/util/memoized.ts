@@ -1,4 +1,4 @@
-/** Returns a function that computes its result once for each object, and keeps it as long as that object lives. */
+/** Memoises `compute` by object identity. Each result is cached for as long as its key object is alive. */
 export function memoized<Key extends object, Result extends object | number | string>(
   compute: (key: Key) => Result,
 ): (key: Key) => Result {

@@ -1,17 +1,19 @@
 /**
- * An ignored option hides a mistake, such as a token under a wrong name. So public functions refuse an options object with a name that they
- * do not know.
+ * Validates the options objects passed to public functions. Unknown names are rejected, because ignoring them would
+ * hide mistakes such as a token passed under the wrong name.
  */
 import { invalidOptions } from "../errors.js";
 import { tagOf } from "./kinds.js";
 
-/** Lists each option of a type, or of every alternative of a union. The compiler refuses a list that lacks one, or has one too many. */
+/**
+ * A record of every option name in a type, or in all members of a union. A missing or extra name is a compile error.
+ */
 export type OptionNames<Options> = Readonly<Record<Options extends unknown ? keyof Options : never, true>>;
 
-/** Throws unless its argument is `undefined`, or an object with known names only. */
+/** A validator that throws unless its argument is `undefined` or an object containing only known option names. */
 export type OptionCheck = (options: unknown) => void;
 
-/** The names that other libraries use for our options. */
+/** Maps the names that other libraries use to our equivalent options, for "did you mean" suggestions. */
 const SYNONYMS: readonly (readonly [RegExp, string])[] = [
   [/token|auth|api_?key|bearer|jwt/i, "credential"],
   [/url|host|server|endpoint/i, "url"],
@@ -22,7 +24,10 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
   [/key/i, "key"],
 ];
 
-/** Makes the check for one function's options. Its errors never show a value, which may be a secret. */
+/**
+ * Creates the validator for one function's options. Its errors never include an option's value, which could be a
+ * secret.
+ */
 export function optionCheck<Options>(names: OptionNames<Options>, toError = invalidOptions): OptionCheck {
   const known = Object.keys(names);
   return (options) => {

@@ -1,4 +1,4 @@
-// Callers share a read until its key is invalidated, pushed out, or the read has failed.
+// Tests that callers share a cached read until it is invalidated, is evicted or fails.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,27 +1,30 @@
-/** A bounded cache of reads. Callers with one key share a read, also while it runs. A read that has failed is not kept. */
+/**
+ * A bounded cache of asynchronous reads. Callers with the same key share one read, even while it is in flight. Failed
+ * reads are not cached.
+ */
 export class PromiseCache<Key, Value> {
   readonly #sizeMax: number;
-  /** The oldest first. */
+  /** The cached reads, oldest first. */
   readonly #reads = new Map<Key, Promise<Value>>();
 
-  /** Beyond `sizeMax` keys, the oldest is dropped. */
+  /** Creates a cache that evicts its oldest entry when it has more than `sizeMax` keys. */
   constructor(sizeMax: number) {
     this.#sizeMax = sizeMax;
   }
 
-  /** Returns the key's read, and calls `read` if it has none. */
+  /** Returns the cached promise for `key`, calling `read` on a cache miss. */
   get(key: Key, read: () => Promise<Value>): Promise<Value> {
     const cached = this.#reads.get(key);
     if (cached !== undefined) return cached;
     const reading = read();
     this.#reads.set(key, reading);
     if (this.#reads.size > this.#sizeMax) this.#reads.delete(this.#reads.keys().next().value as Key);
-    // Expected: the error that the callers get.
+    // Expected: the callers receive this error through the returned promise.
     reading.catch(() => this.#reads.get(key) === reading && this.#reads.delete(key));
     return reading;
   }
 
-  /** The next `get` of these keys reads again. */
+  /** Evicts the keys for which `isStale` returns true, so that the next `get` reads them again. */
   invalidate(isStale: (key: Key) => boolean): void {
     for (const key of this.#reads.keys()) if (isStale(key)) this.#reads.delete(key);
   }

@@ -1,4 +1,4 @@
-/** Reads an HTTP body with a size limit. Returns `undefined` for one that is too long, without reading the rest. */
+/** Reads an HTTP body of up to `bytesMax` bytes. If it is longer, stops reading and returns `undefined`. */
 export async function readBody(body: ReadableStream | null, bytesMax: number): Promise<Blob | undefined> {
   const reader = body?.getReader();
   const pieces = [] as Uint8Array<ArrayBuffer>[];

@@ -1,23 +1,29 @@
-/** Limits how often something is restarted after a failure that may pass, as a supervisor's restart intensity does. */
+/**
+ * Limits how often something is restarted after a possibly transient failure, like the restart intensity of an Erlang
+ * supervisor.
+ */
 import { backoffMs } from "./time.js";
 
-/** Together they wait about three seconds. */
+/** The maximum number of consecutive restarts. Their backoff delays add up to about three seconds. */
 const RESTARTS_MAX = 5;
 const BACKOFF_MS = { first: 100, longest: 1_600 };
 
-/** After running for this long, the earlier failures no longer count. */
+/** How long a run must last for the failure count to be reset. */
 const STABLE_MS = 60_000;
 
 export class RestartLimit {
   #failures = 0;
   #startedAt = Infinity;
 
-  /** Call this when a start has succeeded. */
+  /** Records a successful start. */
   started(now: number): void {
     this.#startedAt = now;
   }
 
-  /** Returns the delay before the next start, or `undefined` if there have been too many. */
+  /**
+   * Records a failure and returns the delay before the next restart, or `undefined` if the restart limit has been
+   * reached.
+   */
   failed(now: number): number | undefined {
     if (now - this.#startedAt >= STABLE_MS) this.#failures = 0;
     if (this.#failures === RESTARTS_MAX) return undefined;

@@ -1,4 +1,4 @@
-/** A counting semaphore: runs a limited number of tasks at once. The others wait, first in, first out. */
+/** A counting semaphore that limits how many tasks run concurrently. Further tasks wait in FIFO order. */
 export class Semaphore {
   #permits: number;
   readonly #waiting = new Set<() => void>();
@@ -7,7 +7,7 @@ export class Semaphore {
     this.#permits = permits;
   }
 
-  /** Runs `task` when it has a permit. If the signal aborts before that, it never runs. */
+  /** Runs `task` once a permit is available. If `signal` aborts first, rejects without running the task. */
   async run<T>(signal: AbortSignal, task: () => Promise<T>): Promise<T> {
     signal.throwIfAborted();
     if (this.#permits > 0) this.#permits -= 1;

@@ -1,9 +1,10 @@
 /**
- * Resolves when `promise` has settled either way, and keeps its rejection from counting as unhandled.
+ * Resolves once `promise` has settled either way, and prevents its rejection from being reported as unhandled.
  *
- * Use it only where another reader of the same promise gets the error, as the caller of a queued job does. Otherwise log the error.
+ * Use it only where another consumer of the same promise receives the error, such as the caller of a queued job.
+ * Otherwise, log the error.
  */
 export function settlementOf(promise: Promise<unknown>): Promise<unknown> {
-  // Expected: the error that the other reader gets.
+  // Expected: another consumer of the promise receives this error.
   return promise.catch(() => undefined);
 }

@@ -1,17 +1,21 @@
 /**
- * A JavaScript string can contain a lone surrogate, for example after `slice` has cut an emoji in half. UTF-8 cannot encode one, so
- * SQLite, file systems and the wasm module all replace it. A key would then be read back under another name, or collide with a
- * different key. Pass every string from a caller through `checkWellFormed` before it becomes a stored key.
+ * Guards stored keys against lone surrogates, which a JavaScript string can contain, for example after `slice` has cut
+ * an emoji in half. UTF-8 cannot encode them, so SQLite, file systems and the wasm module all substitute a replacement
+ * character. The key would then be read back under a different name, or collide with another key. Pass every
+ * caller-supplied string through `checkWellFormed` before using it as a stored key.
  */
 import { invalidOptions } from "../errors.js";
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** Whether a string has no lone surrogate. `String.prototype.isWellFormed` is missing from the oldest supported browsers. */
+/**
+ * Returns whether a string is free of lone surrogates. The oldest supported browsers lack
+ * `String.prototype.isWellFormed`.
+ */
 export const isWellFormed = (text: string): boolean => !LONE_SURROGATE.test(text);
 
 /**
- * Refuses a string with a lone surrogate. `what` names the string in the error, which never quotes it.
+ * Throws if `text` contains a lone surrogate. The error refers to the string as `what`, and never quotes its content.
  *
  * @throws `invalid-options`
  */

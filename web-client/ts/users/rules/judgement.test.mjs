@@ -1,4 +1,4 @@
-// Who a post is from, and whether its device counts.
+// Tests who a post is attributed to, and whether its device passes the check.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

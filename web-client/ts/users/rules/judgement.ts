@@ -1,45 +1,62 @@
 /**
- * A device that is retired, for example after a theft, still has its key. The deployment refuses calls that prove to be from it, but a
- * modified client can leave that proof out. So every reader of posts must enforce retirements and suspensions itself. This rule decides
- * who a post is from, and whether its device counts. Does no I/O. Start at `judge`.
+ * Decides who a post is from, and whether its device may still speak for its user. A retired device, such as a stolen
+ * one, still has its key. The deployment rejects calls that carry proof of coming from it, but a modified client can
+ * omit that proof, so every reader of posts must enforce retirements and suspensions itself. Does no I/O. Start at
+ * `judge`.
  */
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 
 /**
- * - `ok`: the post counts. So does every post of an agent that is no device.
- * - `retired`: its device was retired before this store first judged the post. Whoever holds it no longer speaks for its user.
- * - `suspended`: the same for a suspension of the device or its user, until that is lifted.
- * - `unaccepted`: its device is new, and waits for {@link app!acceptDevice acceptDevice}.
+ * The result of checking the device that wrote a post:
+ *
+ * - `ok`: the post can be acted on. This is always the result for an agent that is not a device.
+ * - `retired`: the device was retired before this store first checked the post. Whoever holds it no longer speaks for
+ *   its user.
+ * - `suspended`: like `retired`, but the device or its user is only suspended, and the result lasts until the
+ *   suspension is lifted.
+ * - `unaccepted`: the device is new, and is waiting for {@link app!acceptDevice acceptDevice}.
  */
 export type DeviceCheck = "ok" | "retired" | "suspended" | "unaccepted";
 
-/** Who a post is from, and whether it counts. */
+/** Who a post is from, and whether the device that wrote it may speak for its user. */
 export interface Judgement {
-  /** The author's user. It is the author itself if that is no device, or if the Registry has never named its user. */
+  /**
+   * The user that the author belongs to. Falls back to the author itself if it is not a device, or if the Registry has
+   * never identified its user.
+   */
   readonly from: AgentAddress | UserAddress;
-  /** Act on the post only if this is `ok`. */
+  /** The result of checking the author's device. Act on the post only if this is `ok`. */
   readonly device: DeviceCheck;
 }
 
-/** A message, a history entry or a `PostEvent`. */
+/** A post whose author is to be checked: a message, a history entry or a `PostEvent`. */
 export interface JudgedPost {
   readonly author: AgentAddress;
-  /** Its index in the conversation. Without it, the post counts only if its device counts now. */
+  /**
+   * The post's index in the conversation. If it is omitted, earlier checks are ignored and only the device's current
+   * state matters.
+   */
   readonly position?: number | undefined;
 }
 
 /** What a store knows about the author of a post. */
 export type Author =
-  /** An agent that is no device. */
+  /** The author is an agent that is not a device. */
   | { readonly kind: "program" }
-  /** Its name is that of a device, and the Registry gave no answer. `asks` stands for `newDevices: "ask"`. */
+  /**
+   * The author's name looks like a device's, but the Registry did not respond. `asks` is whether the app set
+   * `newDevices: "ask"`.
+   */
   | { readonly kind: "unknown"; readonly asks: boolean }
-  /** A retired device whose user was erased before this store first asked about it. */
+  /** The author is a retired device whose user was erased before this store first looked it up. */
   | { readonly kind: "erased" }
-  /** The local agent, or a device that was seen to count at this post or at a later one. */
+  /** The author is the local agent, or a device that has already passed the check for this post or a later one. */
   | { readonly kind: "cleared"; readonly user: UserAddress | undefined }
-  /** `isStale` is set if the Registry gave no answer, so that `device` is from an outdated list. */
+  /**
+   * The author is a device of `user`. `isStale` is set if the Registry did not respond, so that `device` comes from an
+   * outdated list.
+   */
   | {
       readonly kind: "device";
       readonly user: UserAddress;
@@ -47,20 +64,23 @@ export type Author =
       readonly isStale?: boolean;
     };
 
-/** Whether a device's word counts now. `undefined` stands for a device that its user's list lacks. */
+/**
+ * Checks whether a device may currently speak for its user. Pass `undefined` for a device that is missing from its
+ * user's list.
+ */
 export function checkDevice(device: Device | undefined): DeviceCheck {
   if (device?.state === "retired" || device?.state === "suspended") return device.state;
   return device?.isAccepted ? "ok" : "unaccepted";
 }
 
-/** Whether an author's post counts. */
+/** Returns the result of the device check for a post, given what is known about its author. */
 export function checkOf(author: Author): DeviceCheck {
   if (author.kind === "device") return checkDevice(author.device);
   if (author.kind === "erased") return "retired";
   return author.kind === "unknown" && author.asks ? "unaccepted" : "ok";
 }
 
-/** Whether the Registry gave no answer about an author, so that asking again may change the judgement. */
+/** Returns whether the Registry failed to respond about an author, in which case retrying may change the judgement. */
 export const isProvisional = (author: Author): boolean =>
   author.kind === "unknown" || (author.kind === "device" && author.isStale === true);
 

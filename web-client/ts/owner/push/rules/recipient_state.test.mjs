@@ -1,4 +1,5 @@
-// Tests single steps of a recipient's state. `../recipient.test.mjs` tests whole updates, with crashes.
+// Tests individual state transitions of a push recipient. `../recipient.test.mjs` tests complete updates, including
+// crashes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

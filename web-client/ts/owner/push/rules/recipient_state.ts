@@ -1,44 +1,45 @@
 /**
- * No call says what the backend knows of an agent's push *recipient*, and any call may fail halfway. So the agent stores what the backend
- * has or may have. `RecipientState` is that record. It is immutable: each event returns the next state, which counts once it is stored.
+ * Defines `RecipientState`, the agent's record of what the backend has, or might have, for its push *recipient* (its
+ * target and subscribed topics). The record is needed because the backend's state cannot be queried and any call may
+ * fail halfway. It is immutable: each event returns the next state, which takes effect once it has been persisted.
  */
 import type { ErrorCode } from "../../../rules/errors.js";
 import { DAY_MS } from "../../../rules/util/time.js";
 
-/** The length of an epoch of the HMAC keys (PUSH-230). */
+/** The length of an HMAC key epoch (PUSH-230). */
 const EPOCH_MS = 30 * DAY_MS;
 
-/** Where pushes go. Bytes are in base64url. */
+/** The destination of pushes: a webhook or a browser's push subscription. Binary values are in base64url. */
 export type Target =
   | { readonly kind: "webhook"; readonly url: string; readonly signingKey?: string | undefined }
   | {
       readonly kind: "browser";
-      /** The scope of the service worker that has the subscription. */
+      /** The scope of the service worker that owns the subscription. */
       readonly scope: string;
       readonly url: string;
       readonly p256dh: string;
       readonly auth: string;
       readonly title: string;
       readonly navigate: string;
-      /** Whether a stranger's invitation also causes a push. */
+      /** Whether invitations from strangers also trigger a push. */
       readonly requests: boolean;
     };
 
-/** What is drawn at random for a new recipient (PUSH-201), in base64url. */
+/** The id and secrets that are randomly generated for a new push recipient (PUSH-201), in base64url. */
 export interface RecipientKeys {
   readonly id: string;
   readonly secret: string;
-  /** For a webhook without a key of its own. */
+  /** The default signing key, used for a webhook that does not specify its own. */
   readonly signingKey: string;
 }
 
-/** What the backend has. */
+/** The registration state of the push recipient at the backend. */
 type Phase =
   | "absent"
-  /** It needs `Register`, but keeps its topics. */
+  /** The target has changed, so the recipient needs a `Register` call, but keeps its topics. */
   | "retargeted"
   | "registered"
-  /** It must be unregistered first. */
+  /** The backend's recipient is out of date, and must be unregistered before anything else is done. */
   | "stale";
 
 interface Problem {
@@ -51,30 +52,48 @@ export const TARGET_GONE: Problem = {
   message: "the deployment has dropped this target: it was dead, or not renewed in time",
 };
 
-/** The stored row, as JSON. */
+/** The persisted state of a push recipient, stored as JSON. */
 interface RecipientRow extends RecipientKeys {
-  /** `undefined` while push is disabled. */
+  /** The destination of pushes, or `undefined` while push is disabled. */
   readonly target?: Target | undefined;
   readonly phase: Phase;
-  /** A generation counter. It rises with each new recipient, epoch of the keys and Router instance, and all subscriptions are made again. */
+  /**
+   * A generation counter, incremented for each new recipient, HMAC key epoch and Router instance. Each increment causes
+   * all subscriptions to be recreated.
+   */
   readonly round: number;
-  /** The number of the period of `EPOCH_MS` for which the HMAC keys were last sent. */
+  /** The epoch for which the HMAC keys were last sent, counted in periods of `EPOCH_MS`. */
   readonly epoch: number;
-  /** The id of the backend (the protocol's *Router*) at the last update. It changes when the backend is restored from a backup. */
+  /**
+   * The instance id of the backend (the protocol's *Router*) at the last update. It changes when the backend is
+   * restored from a backup.
+   */
   readonly instance?: string | undefined;
-  /** The first round of the backend's recipient. The backend has the topics that were subscribed to since then. */
+  /**
+   * The round in which the backend's current recipient was created. The backend has the topics that were subscribed to
+   * in this round or later.
+   */
   readonly firstRound: number;
-  /** The number of those topics. */
+  /** The number of topics that the backend should have: those subscribed to since `firstRound`. */
   readonly count: number;
-  /** The topics of the calls that had no answer. Whatever their rows say, the backend may have them or not. */
+  /**
+   * The topics of calls that got no response. The backend may or may not have these subscriptions, regardless of their
+   * stored rows.
+   */
   readonly unsure: readonly string[];
-  /** Lasts until the app enables push again. Each code but `target-gone` also stops the updates (PUSH-262). */
+  /**
+   * A persistent error, kept until the app enables push again. Every code except `target-gone` also stops further
+   * updates (PUSH-262).
+   */
   readonly problem?: Problem | undefined;
 }
 
 const allowsAnybody = (target: Target | undefined): boolean => target?.kind === "webhook" || target?.requests === true;
 
-/** An event that needs no write returns the same object. */
+/**
+ * The immutable state of a push recipient. Each transition returns the next state, or the same object if nothing needs
+ * to be persisted.
+ */
 export class RecipientState {
   readonly #row: RecipientRow;
 
@@ -90,21 +109,22 @@ export class RecipientState {
     return this.#row;
   }
 
-  /** The target to keep up to date. There is none while push is disabled, or after the deployment has refused it. */
+  /** The target to keep up to date, or `undefined` if push is disabled or the deployment has rejected the target. */
   get activeTarget(): Target | undefined {
     const { target, problem } = this.#row;
     return problem === undefined || problem.code === "target-gone" ? target : undefined;
   }
 
-  /** The app wants pushes to go to `target`. */
+  /** Returns the state after the app enables pushes to `target`. */
   enabled(target: Target): RecipientState {
     const { phase, problem, target: before } = this.#row;
     const isGone = problem?.code === "target-gone" && before?.url === target.url;
     const isSame = problem === undefined && JSON.stringify(before) === JSON.stringify(target);
     if (isSame || isGone) return this;
-    // The invitation topic may have been subscribed to without the key of its allowlist, so that anybody could wake the browser.
+    // Resubscribe everything if strangers may no longer trigger pushes. The invitation topic may have been subscribed
+    // to without its allowlist key, which lets anyone wake the browser.
     const round = this.#row.round + Number(allowsAnybody(before) && !allowsAnybody(target));
-    // After disabling, `Unregister` comes first (PUSH-266).
+    // If push was disabled in between, `Unregister` must still be called first (PUSH-266).
     return this.#with({ target, round, problem: undefined, phase: phase === "stale" ? phase : "retargeted" });
   }
 
@@ -124,19 +144,22 @@ export class RecipientState {
   }
 
   /**
-   * The backend no longer knows the recipient. A webhook may work again, but a browser's dead subscription never does: only a page or
-   * the service worker can replace it.
+   * Returns the state after the backend reports that it no longer knows the recipient. A webhook may work again, but a
+   * browser's dead subscription never does: only a page or the service worker can replace it.
    */
   dropped(): RecipientState {
     return this.unregistered().#with({ problem: this.#row.target?.kind === "browser" ? TARGET_GONE : undefined });
   }
 
-  /** The deployment has refused a call for good. */
+  /** Returns the state after the deployment has permanently rejected a call. */
   refused({ code, message }: Problem): RecipientState {
     return this.#with({ problem: { code, message } });
   }
 
-  /** Begins a round in a new epoch, and after a restore: the Router may have forgotten which topics to watch. */
+  /**
+   * Returns the state for the current time and Router instance. Starts a new round of subscriptions when the key epoch
+   * changes, and after a restore, when the Router may have lost track of which topics to watch.
+   */
   observed(nowMs: number, routerInstance: string | undefined): RecipientState {
     const before = this.#row;
     const epoch = Math.floor(nowMs / EPOCH_MS);
@@ -146,20 +169,23 @@ export class RecipientState {
     return this.#with({ epoch, instance, round: before.round + Number(isDue) });
   }
 
-  /** A call is about to add or remove these topics. */
+  /**
+   * Returns the state to persist before a call that adds or removes `topics`, in which they are marked as unconfirmed.
+   */
   sending(topics: ReadonlySet<string>): RecipientState {
     return topics.size === 0 ? this : this.#with({ unsure: [...this.#unsureWithout(topics), ...topics] });
   }
 
-  /** That call has succeeded, and has changed the number of subscriptions by `growth`. */
+  /** Returns the state after a call for `topics` has succeeded and changed the number of subscriptions by `growth`. */
   acknowledged(topics: ReadonlySet<string>, growth: number): RecipientState {
     if (topics.size === 0) return this;
     return this.#with({ unsure: this.#unsureWithout(topics), count: this.#row.count + growth });
   }
 
   /**
-   * The backend has said how many topics it has. If that is wrong, the recipient starts anew: a restored backend may have the topic of
-   * an agent that is blocked by now, and no call lists the topics.
+   * Returns the state after the backend reports its number of topics. On a mismatch, the recipient is recreated from
+   * scratch, because topics cannot be listed and a restored backend may still have the topic of an agent that has since
+   * been blocked.
    */
   counted(topicCount: number): RecipientState {
     const { unsure, count } = this.#row;

@@ -1,6 +1,6 @@
 /**
- * A deployment limits the number of subscriptions per recipient, but does not publish the limit. The client starts without one, and
- * lowers its estimate by bisection each time the deployment rejects an update as too large.
+ * A deployment limits the number of subscriptions per recipient, but does not publish the limit. The client starts
+ * without one, and lowers its estimate by bisection each time the deployment rejects an update as too large.
  */
 
 /** The numbers from which a {@link SubscriptionBudget} is calculated. */
@@ -23,7 +23,9 @@ export interface SubscriptionBudget {
   readonly smallerCapacity: number;
 }
 
-/** Divides the estimated capacity between a listing and the subscriptions outside it, which the update cannot remove. */
+/**
+ * Divides the estimated capacity between a listing and the subscriptions outside it, which the update cannot remove.
+ */
 export function subscriptionBudget({ capacity, listed, covered, total }: SubscriptionCounts): SubscriptionBudget {
   const outsideListing = total - covered;
   const admitted = Math.min(listed, Math.max(capacity - outsideListing, 0));

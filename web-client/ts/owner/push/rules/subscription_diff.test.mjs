@@ -5,7 +5,10 @@ import { test } from "node:test";
 import { RecipientState } from "./recipient_state.ts";
 import { SubscriptionDiff } from "./subscription_diff.ts";
 
-/** The recipient was registered in round 1, and is in round 2. The listing covers every topic but `z`. */
+/**
+ * Returns the next batch for a recipient that was registered in round 1 and is now in round 2. The listing covers every
+ * topic except `z`.
+ */
 function batchOf(listed, stored, row, capacity = Infinity) {
   const diff = new SubscriptionDiff({
     listed: listed.split("").map((topic) => [topic, undefined]),

@@ -1,6 +1,6 @@
 /**
- * Compares the topics that should have a push subscription with those that do, and splits the difference into `UpdateSubscriptions`
- * calls. Start at `next`.
+ * Compares the topics that should have a push subscription with those that do, and splits the difference into
+ * `UpdateSubscriptions` calls. Start at `next`.
  */
 import type { RecipientState } from "./recipient_state.js";
 import { subscriptionBudget } from "./subscription_budget.js";
@@ -36,8 +36,8 @@ export class SubscriptionDiff {
   }
 
   /**
-   * Returns the topics whose rounds the listing did not include. Read those from the store and pass them to {@link record} before
-   * calling {@link next}.
+   * Returns the topics whose rounds the listing did not include. Read those from the store and pass them to
+   * {@link record} before calling {@link next}.
    */
   missingRounds(state: RecipientState): string[] {
     return [...this.#listed, ...this.#unconfirmed(state)].filter((topic) => !this.#rounds.has(topic));
@@ -52,8 +52,8 @@ export class SubscriptionDiff {
   }
 
   /**
-   * Returns the next call to make, which is empty if the subscriptions are up to date. `capacity` is the estimated limit on the
-   * recipient's subscriptions.
+   * Returns the next call to make, which is empty if the subscriptions are up to date. `capacity` is the estimated
+   * limit on the recipient's subscriptions.
    */
   next(state: RecipientState, capacity: number): Batch {
     const { round, firstRound, count } = state.row;
@@ -78,7 +78,9 @@ export class SubscriptionDiff {
     return { adds, removes, changes, growth, overCapacity: listed.length - admitted, smallerCapacity };
   }
 
-  /** Returns one call's worth of the changes that lead to `wanted`. Removals come first, because they free up capacity. */
+  /**
+   * Returns one call's worth of the changes that lead to `wanted`. Removals come first, because they free up capacity.
+   */
   #compare(wanted: ReadonlyMap<string, string | undefined>, state: RecipientState): Pick<Batch, "adds" | "removes"> {
     const unconfirmed = new Set(this.#unconfirmed(state));
     const possiblySubscribed = new Set([...unconfirmed, ...this.#rounds.keys()]);
@@ -89,7 +91,9 @@ export class SubscriptionDiff {
     return { adds, removes };
   }
 
-  /** Returns the listing's topics that were part of a call with no response, so the backend may or may not have them. */
+  /**
+   * Returns the listing's topics that were part of a call with no response, so the backend may or may not have them.
+   */
   #unconfirmed(state: RecipientState): string[] {
     return state.row.unsure.filter((topic) => this.#listed.has(topic) || this.#listing.covers(topic));
   }

@@ -1,4 +1,7 @@
-/** The files of the next post. A picture gets a thumbnail, which is checked and drawn like a received one. */
+/**
+ * Lists the files attached to the draft. Pictures get a thumbnail, which is validated and drawn in the same way as a
+ * received picture.
+ */
 import { type ReactNode, useState } from "react";
 import { safeFileName } from "../../../rules/content/file_name.js";
 import { Drawing, type PictureSource } from "../post/drawing.js";
@@ -11,7 +14,10 @@ import { Button } from "../task.js";
 const keys = /* @__PURE__ */ new WeakMap<File, number>();
 let nextKey = 0;
 
-/** Two files can have the same name, and with its index as the key, a file would inherit the thumbnail of a removed one. */
+/**
+ * Returns a stable React key for a file. Names are not unique, and with the index as its key, a file would inherit the
+ * thumbnail of a removed one.
+ */
 function keyOf(file: File): number {
   const key = keys.get(file) ?? nextKey++;
   keys.set(file, key);
@@ -36,7 +42,7 @@ function Thumbnail({ file, show }: ThumbnailProps): ReactNode {
         className="conclave-thumbnail"
         aria-label={`${show.words.enlarge} ${name}`}
         aria-haspopup="dialog"
-        // The first click of a double click may have closed the viewer.
+        // Ignore the second click of a double click, because the first may have just closed the viewer.
         onClick={({ detail }) => detail < 2 && setState("enlarged")}
       >
         <Drawing source={source} name={name} onFailure={() => setState("failed")} />
@@ -48,7 +54,7 @@ function Thumbnail({ file, show }: ThumbnailProps): ReactNode {
 
 interface AttachmentsProps {
   readonly files: readonly File[];
-  /** Gets the files that remain after the user has removed one. */
+  /** Called with the remaining files when the user removes one. */
   readonly onChange: (files: readonly File[]) => void;
   readonly show: Presenter;
 }

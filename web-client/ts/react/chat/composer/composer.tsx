@@ -1,4 +1,7 @@
-/** The message field of a chat, with the files of the next post, and the posts that are not stored yet. A `DraftStore` has its state. */
+/**
+ * The chat's composer: the message field, the attached files, and the posts that have been submitted but not yet
+ * stored. Its state lives in a `DraftStore`.
+ */
 import {
   memo,
   type ClipboardEvent,
@@ -22,17 +25,20 @@ import { useAutoHeight } from "./use_auto_height.js";
 import { type SenderProps, useSavedDraft } from "./use_draft.js";
 import { type Attach, offeredFiles } from "./use_file_drop.js";
 
-/** A phone or a tablet. A laptop's main pointer is its trackpad, also if it has a touch screen. jsdom has no `matchMedia`. */
+/**
+ * Returns whether this is a phone or tablet. A laptop's primary pointer is its trackpad, even if it has a touch screen.
+ * `matchMedia` is missing in jsdom.
+ */
 const isTouchDevice = (): boolean => globalThis.matchMedia?.("(pointer: coarse)").matches ?? false;
 
-/** On a touch screen, the keyboard would cover the posts. */
+/** Focuses the field, except on a touch device, where the on-screen keyboard would cover the posts. */
 function focusUnlessTouch(field: HTMLElement | null): void {
   if (!isTouchDevice()) field?.focus({ preventScroll: true });
 }
 
 interface ComposerProps extends SenderProps {
   readonly onSubmit: () => void;
-  /** Gets the function that takes dropped files. */
+  /** A ref that the composer sets to its handler for dropped files. */
   readonly attachRef: Ref<Attach | undefined>;
   readonly autoFocus: boolean;
   readonly show: Presenter;
@@ -46,12 +52,13 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
   const field = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const isComposing = useRef(false);
-  // No browser says which keyboard a key is from. On a laptop, a finger or a pen in the field may have opened the one on the screen.
+  // Browsers do not report which keyboard a key event came from. On a laptop, tapping the field with a finger or pen
+  // may have opened the on-screen keyboard.
   const wasTapped = useRef(false);
   useEffect(() => {
     if (autoFocus) focusUnlessTouch(field.current);
   }, [autoFocus]);
-  // A text stays in sight also if it can no longer be sent.
+  // Keep a draft visible even if it can no longer be sent.
   const isShown = writing !== "closed" || !draft.isEmpty;
   useAutoHeight(field, draft.text, isShown);
   useImperativeHandle(attachRef, () => (writing === "closed" ? undefined : attach));
@@ -60,7 +67,8 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
   function submit(event: SyntheticEvent): void {
     event.preventDefault();
     if (writing !== "open") return;
-    // An input method would write its unfinished word into the emptied field again. Leaving the field finishes that word.
+    // An input method would insert its unfinished word again after the field is cleared. Blurring the field commits
+    // that word first.
     if (isComposing.current) {
       field.current?.blur();
       field.current?.focus();
@@ -83,10 +91,10 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
     event.preventDefault();
     attach(offeredFiles(clipboardData));
   }
-  // The pressed button will go.
+  // The pressed button is about to disappear, so move the focus to the field.
   const andFocus = (act: () => void) => () => (act(), focusUnlessTouch(field.current));
 
-  // It is no `<form>`, so that a chat can stand inside one.
+  // This is not a `<form>`, so that an app can place the chat inside its own form.
   return (
     <div className="conclave-composer">
       <div className="conclave-tray">
@@ -102,7 +110,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
         ))}
         <Attachments files={draft.files} onChange={setFiles} show={show} />
       </div>
-      {/* These hints are outside the tray, which can scroll any file out of sight. */}
+      {/* These hints are outside the tray, because the tray scrolls and could hide them. */}
       {draft.files.length > 1 && <p className="conclave-hint">{words.attached(draft.files.length)}</p>}
       {draft.files.some(mayHaveLocation) && <p className="conclave-hint">{words.sentUnchanged}</p>}
       {refusals && <RefusedFiles refusals={refusals} show={show} />}
@@ -118,7 +126,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           hidden
           onChange={({ target }) => {
             attach(Array.from(target.files ?? [], (file) => ({ file, isFolder: false })));
-            // Otherwise choosing the same file again would cause no event.
+            // Reset the input, or choosing the same file again would not fire a change event.
             target.value = "";
           }}
         />
@@ -145,7 +153,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           className="conclave-primary"
           aria-label={words.send}
           aria-disabled={writing !== "open" || !draft.canSubmit}
-          // The field keeps the focus, so a phone's keyboard stays open.
+          // Keep the focus in the field, so that a phone's keyboard stays open.
           onMouseDown={(event) => event.preventDefault()}
           onClick={submit}
         >

@@ -1,7 +1,7 @@
 /**
- * A draft, and an upload, must outlive their component: the person may look at another conversation meanwhile. So this observable store
- * keeps one conversation's `Draft` for as long as the provider, and sends its posts. `rules/draft.ts` decides each change, and a
- * `DraftSync` saves the text across reloads.
+ * An observable store that holds one conversation's `Draft` and sends its posts. It lives as long as the provider,
+ * because drafts and uploads must survive when the user switches to another conversation. `rules/draft.ts` defines the
+ * state changes, and a `DraftSync` persists the text across reloads.
  */
 import type { Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
@@ -15,7 +15,7 @@ type Send = ConversationActions["send"];
 export class DraftStore {
   #draft = new Draft();
   readonly #listeners = new Set<() => void>();
-  /** Cancels each post that is being sent. */
+  /** The abort controller of each send in flight, by the id of its unsent post. */
   readonly #sending = new Map<number, AbortController>();
   readonly #sync: DraftSync;
   readonly #isInUse: () => boolean;
@@ -23,7 +23,10 @@ export class DraftStore {
     if (this.#isInUse()) event.preventDefault();
   };
 
-  /** `isInUse` is false after a sign-out, when no page can show the draft any more. */
+  /**
+   * Creates the draft store for a conversation. `isInUse` returns false after a sign-out, when no page can show the
+   * draft any more.
+   */
   constructor(address: Address, isInUse: () => boolean) {
     this.#isInUse = isInUse;
     this.#sync = new DraftSync(address, {
@@ -33,12 +36,15 @@ export class DraftStore {
     });
   }
 
-  /** Whether a reload would lose attached files, a failed post or an unsaved text. The endpoint's own prompt covers a running send. */
+  /**
+   * Whether a reload would lose attached files, a failed post or unsaved text. A send in flight is covered by the
+   * endpoint's own `beforeunload` prompt.
+   */
   get #hasUnsavedWork(): boolean {
     return this.#draft.files.length > 0 || this.#draft.hasFailed || !this.#sync.isSaved;
   }
 
-  /** See `DraftSync.follow`. */
+  /** Restores the saved text and keeps it in sync with the endpoint's store. See `DraftSync.follow`. */
   follow(endpoint: Endpoint): () => void {
     return this.#sync.follow(endpoint);
   }
@@ -54,7 +60,7 @@ export class DraftStore {
     this.#set(this.#draft.edit(change, seen));
   }
 
-  /** Sends what is in the field. Returns whether there was something to send. */
+  /** Sends the contents of the message field. Returns whether there was anything to send. */
   submit(send: Send, seen: readonly Row[]): boolean {
     const next = this.#draft.submit(seen);
     if (next !== undefined) void this.#send(next, send);
@@ -71,7 +77,10 @@ export class DraftStore {
     if (next !== undefined) void this.#send(next, send);
   }
 
-  /** The post returns to the field, unless it is stored before the cancellation reaches it. */
+  /**
+   * Cancels a send in flight. The post moves back into the message field, unless it is stored before the cancellation
+   * takes effect.
+   */
   cancel(id: number): void {
     this.#sending.get(id)?.abort();
   }
@@ -85,10 +94,10 @@ export class DraftStore {
     const sending = new AbortController();
     this.#sending.set(id, sending);
     this.#set(draft);
-    // A report of progress names its file only by the size.
+    // A progress report identifies its file only by size.
     const uploaded = new Map(files.map(({ size }) => [size, 0]));
     const onProgress = ({ bytes, total }: { bytes: number; total: number }): void => {
-      // Another file of a failed post may still be on its way.
+      // Ignore late reports: after a post has failed, another of its uploads may still be in flight.
       if (this.#sending.get(id) !== sending) return;
       uploaded.set(total, bytes);
       const done = sum(uploaded.values()) / Math.max(sum(uploaded.keys()), 1);
@@ -114,7 +123,10 @@ export class DraftStore {
     for (const listener of [...this.#listeners]) listener();
   }
 
-  /** The listener is added only while it is needed, because it keeps the page out of Firefox's back/forward cache. */
+  /**
+   * Adds or removes the `beforeunload` prompt. The listener is registered only while there is unsaved work, because it
+   * keeps the page out of Firefox's back/forward cache.
+   */
   #updatePrompt(): void {
     if (this.#hasUnsavedWork) addEventListener("beforeunload", this.#askBeforeLeaving);
     else removeEventListener("beforeunload", this.#askBeforeLeaving);

@@ -1,10 +1,11 @@
 /**
- * Keeps one conversation's message field in step with the endpoint's store, so that its text survives a reload and is deleted
- * together with the history.
+ * Keeps one conversation's message field in sync with the endpoint's store, so that its text survives a reload and is
+ * deleted together with the history.
  *
- * A change is written at once rather than debounced, because a page cannot finish a write while it unloads. Keystrokes that
- * arrive during a write are coalesced into the next one. A tab without changes of its own adopts whatever another tab has
- * written. The last write therefore wins, and sending a text in one tab clears it in all of them.
+ * A change is written immediately rather than debounced, because a page cannot finish a write while it unloads.
+ * Keystrokes that arrive during a write are coalesced into the next one. A tab without changes of its own adopts
+ * whatever another tab has written. The last write therefore wins, and sending the text in one tab clears it in all of
+ * them.
  */
 import { watchEvents } from "../../../conversations/live.js";
 import { valueKey } from "../../../conversations/rules/value_key.js";
@@ -14,27 +15,30 @@ import type { Address } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
 import { isSameDraft, joinDrafts, parseSavedDraft, type SavedDraft } from "../rules/saved_draft.js";
 
-/** The message field, as `DraftSync` sees it. */
+/** The interface through which `DraftSync` reads and updates the message field. */
 export interface SyncedField {
   get(): SavedDraft | undefined;
-  /** Replaces the field's text with the stored one. */
+  /** Replaces the field's text with the stored draft. */
   restore(saved: SavedDraft | undefined): void;
-  /** Called when the store is known to have the field's text. */
+  /** Called when the store is known to contain the field's text. */
   onSaved(): void;
 }
 
-/** What a tab knows about the stored text. */
+/** What this tab knows about the draft in the store. */
 type Stored =
   | { readonly kind: "unread"; readonly draft?: undefined }
   | { readonly kind: "known"; readonly draft: SavedDraft | undefined }
-  /** A write is running or has failed, so the store may have either text. */
+  /** A write is in flight or has failed, so the store may contain either `draft` or `written`. */
   | { readonly kind: "unconfirmed"; readonly draft: SavedDraft | undefined; readonly written: SavedDraft | undefined };
 
 export class DraftSync {
   readonly #key: string;
   readonly #field: SyncedField;
   readonly #queue = new KeyedQueue<string>();
-  /** The endpoint of the latest `follow`. It stays afterwards, because a write may still be queued. */
+  /**
+   * The endpoint passed to the latest `follow` call. It is kept after following stops, because a write may still be
+   * queued.
+   */
   #endpoint: Endpoint | undefined;
   #stored: Stored = { kind: "unread" };
   #stopWatching: (() => void) | undefined;
@@ -44,14 +48,14 @@ export class DraftSync {
     this.#field = field;
   }
 
-  /** Whether the store has the field's current text. */
+  /** Whether the field's current text has been saved to the store. */
   get isSaved(): boolean {
     return this.#stored.kind !== "unconfirmed" && isSameDraft(this.#stored.draft, this.#field.get());
   }
 
   /**
-   * Restores the stored text, and follows other tabs' writes. Call the returned function when the field leaves the page. A field
-   * with a text is followed even then, because another tab may send that text.
+   * Restores the stored text and starts watching for other tabs' writes. Call the returned function when the field
+   * unmounts. If the field contains text, watching continues even then, because another tab may send that text.
    */
   follow(endpoint: Endpoint): () => void {
     this.#endpoint = endpoint;
@@ -68,7 +72,10 @@ export class DraftSync {
     };
   }
 
-  /** Writes the field if it has changed, and otherwise reads the store. A failure is logged, and the next call retries. */
+  /**
+   * Saves the field if it has changed, and otherwise reloads it from the store. A failure is logged, and the next call
+   * retries.
+   */
   sync(): void {
     const endpoint = this.#endpoint;
     if (endpoint === undefined) return;
@@ -77,15 +84,16 @@ export class DraftSync {
   }
 
   /**
-   * Resolves once a submitted text has been removed from the store. The post with that text must not be stored earlier,
-   * or a crash between the two writes would restore a text that was sent.
+   * Resolves once the submitted text has been removed from the saved draft. The post must not be stored before then, or
+   * a crash between the two writes would restore text that was already sent.
    *
    * @throws {@link ConclaveError} if the stored text cannot be deleted.
    */
   flush(): Promise<void> {
     return this.#queue.run(this.#key, async () => {
       if (this.#stored.kind === "unread" || this.isSaved) return;
-      // Expected: the store refuses the next text, which the user has typed meanwhile. That must not hold up the post.
+      // Expected: the store rejects the new text that the user has typed since submitting. That must not hold up the
+      // post, so delete the saved draft instead.
       await this.#write(this.#field.get()).catch(() => this.#write(undefined));
     });
   }
@@ -99,15 +107,16 @@ export class DraftSync {
 
   async #read(): Promise<void> {
     const found = parseSavedDraft(await this.#endpoint?.values.get(this.#key));
-    // A text that the user has typed during the read is newer than what was found.
+    // Text typed during the read is newer than the stored draft.
     if (this.#hasChanged) return;
     const before = this.#stored;
     const typed = this.#field.get();
     this.#stored = { kind: "known", draft: found };
-    // If the user has started to type before the saved text could appear, neither text may be lost.
+    // If the user started typing before the saved text was restored, keep both.
     if (before.kind === "unread" && found !== undefined) this.#field.restore(joinDrafts(found, typed));
     else if (isSameDraft(found, typed)) this.#field.onSaved();
-    // No other tab has written, so the field is still the latest text. Its write has failed, or has waited for this read.
+    // No other tab has written, so the field still holds the latest text. Its write either failed or was waiting for
+    // this read.
     else if (isSameDraft(found, before.draft)) await this.#write(typed);
     else this.#field.restore(found);
   }

@@ -1,4 +1,4 @@
-/** Says which files have not joined the draft, and why. */
+/** Tells the user which files could not be attached, and why. */
 import type { ReactNode } from "react";
 import { FILE_BYTES_MAX } from "../../../rules/content/fields.js";
 import { safeFileName } from "../../../rules/content/file_name.js";

@@ -1,4 +1,7 @@
-/** A post that has left the message field and has no row yet: its progress, or its failure, and what the person can do about it. */
+/**
+ * Shows a post that has been submitted but has no row yet, with its progress or error and the actions available to the
+ * user.
+ */
 import type { ReactNode } from "react";
 import { hasCode } from "../../../rules/errors.js";
 import { FileCard } from "../post/files.js";
@@ -9,7 +12,7 @@ import { Alert, Button } from "../task.js";
 interface UnsentProps {
   readonly post: UnsentPost;
   readonly onCancel: () => void;
-  /** Missing while no post can be sent. */
+  /** The handler for the retry button, or `undefined` while sending is not possible. */
   readonly onRetry: (() => void) | undefined;
   readonly onEdit: () => void;
   readonly show: Presenter;
@@ -24,7 +27,8 @@ function Controls({ post: { state, reply }, onCancel, onRetry, onEdit, show: { w
       </>
     );
   const takeBack = <Button label={reply ? words.remove : words.edit} onPress={onEdit} />;
-  // The endpoint has ended in the middle of the call. A second try could double the post, so the person must look first.
+  // The endpoint closed in the middle of the call. A retry could duplicate the post, so the user must first check
+  // whether it was sent.
   if (hasCode(state.error, "delivery-pending"))
     return (
       <>

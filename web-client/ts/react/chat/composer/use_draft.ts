@@ -1,4 +1,7 @@
-/** The message field and the list both show a conversation's draft. This hook finds its `DraftStore`, and subscribes to it. */
+/**
+ * Hooks that look up a conversation's `DraftStore` and subscribe to it. Both the message field and the conversation
+ * list use the draft.
+ */
 import { useEffect, useSyncExternalStore } from "react";
 import type { Address } from "../../../rules/types.js";
 import { addressesOf } from "../../../conversations/rules/address.js";
@@ -10,18 +13,23 @@ import { DraftStore } from "./draft_store.js";
 import type { Draft } from "../rules/draft.js";
 import type { Writing } from "../rules/notices.js";
 
-/** What a component needs to send a post through the draft. */
+/** The props that a component needs to send a post through the draft. */
 export interface SenderProps {
   readonly address: Address;
   readonly writing: Writing;
-  /** The rows that her post may name; `undefined` while the conversation loads. */
+  /**
+   * Returns the rows that a new post may list as seen by the user, or `undefined` while the conversation is loading.
+   */
   readonly getShown: () => readonly Row[] | undefined;
   readonly send: ConversationActions["send"];
 }
 
 const stores = /* @__PURE__ */ new WeakMap<Session, Map<string, DraftStore>>();
 
-/** The draft stays while the endpoint fails and opens again, but no other agent of the same provider gets it. */
+/**
+ * Returns the conversation's `DraftStore`, creating it if necessary. The draft survives when the endpoint fails and
+ * reopens, but is never shared with another agent under the same provider.
+ */
 export function useDraftStore(address: Address): DraftStore {
   const session = useProvidedSession();
   const own = session.lastAddress;
@@ -38,7 +46,10 @@ export function useDraft(address: Address): [Draft, DraftStore] {
   return [useSyncExternalStore(store.subscribe, store.get, store.get), store];
 }
 
-/** Like `useDraft`, and also restores and saves the text. Only the message field needs that, so a list reads no drafts. */
+/**
+ * Like `useDraft`, but also restores and saves the text. Only the message field needs this, so the conversation list
+ * never reads drafts from the store.
+ */
 export function useSavedDraft(address: Address): [Draft, DraftStore] {
   const [draft, store] = useDraft(address);
   const endpoint = useReadable();
@@ -46,7 +57,10 @@ export function useSavedDraft(address: Address): [Draft, DraftStore] {
   return [draft, store];
 }
 
-/** Unlike `useDraft`, it does not render its component at every key. */
+/**
+ * Returns whether the draft holds a pending or just-stored reply to `row` from an app card. Unlike `useDraft`, it does
+ * not re-render its component on every keystroke.
+ */
 export function useHasReplied(store: DraftStore, row: Row): boolean {
   const get = (): boolean => store.get().hasRepliedTo(row);
   return useSyncExternalStore(store.subscribe, get, get);

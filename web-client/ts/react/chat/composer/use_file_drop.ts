@@ -1,18 +1,24 @@
-/** A browser opens a dropped file, unless the page takes it. This hook makes the whole chat a target, and hands the files to its message field. */
+/**
+ * Makes the whole chat a drop target, and passes dropped files to its message field. Without a handler, the browser
+ * would open the dropped file.
+ */
 import { type DOMAttributes, type DragEvent, type Ref, useRef, useState } from "react";
 import type { OfferedFile } from "../rules/attachments.js";
 
 export type Attach = (offered: readonly OfferedFile[]) => void;
 
 interface FileDrop {
-  /** What a drop would do, while files are dragged over the chat. */
+  /** The effect that a drop would have, or `undefined` unless files are being dragged over the chat. */
   readonly effect: "copy" | "none" | undefined;
-  /** The message field sets this while it takes files. */
+  /** A ref to the function that attaches files. The message field sets it while it accepts files. */
   readonly attachRef: Ref<Attach | undefined>;
   readonly handlers: DOMAttributes<HTMLElement>;
 }
 
-/** The files of a drop or a paste. A browser gives them only during the event. Testing Library's items have no `webkitGetAsEntry`. */
+/**
+ * Extracts the files from a drop or paste. Browsers expose them only while the event is being dispatched.
+ * `webkitGetAsEntry` is missing from Testing Library's items.
+ */
 export function offeredFiles({ items }: DataTransfer): OfferedFile[] {
   return Array.from(items).flatMap((item) => {
     const file = item.getAsFile();
@@ -20,7 +26,10 @@ export function offeredFiles({ items }: DataTransfer): OfferedFile[] {
   });
 }
 
-/** A dragged text is left to the browser. The app may have a target of its own in the chat, or in a portal, whose events React brings here. */
+/**
+ * Returns whether the chat should handle a drag event. Dragged text is left to the browser. The app may also have its
+ * own drop target, either inside the chat or in a portal whose events React bubbles up to the chat.
+ */
 function isForChat(event: DragEvent): boolean {
   const target = event.target as Element;
   if (!event.dataTransfer.types.includes("Files") || event.isDefaultPrevented()) return false;
@@ -46,7 +55,8 @@ export function useFileDrop(): FileDrop {
     attachRef.current?.(offeredFiles(event.dataTransfer));
   }
   function onDragLeave({ target }: DragEvent): void {
-    // Inside the chat, the pointer enters the next element before it leaves the last. Safari gives no `relatedTarget`.
+    // When the pointer moves within the chat, it enters the next element before leaving the previous one. Safari does
+    // not set `relatedTarget`.
     if (target === hovered.current) setEffect(undefined);
   }
   const onDropCapture = (): void => setEffect(undefined);

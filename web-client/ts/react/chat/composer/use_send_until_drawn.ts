@@ -1,4 +1,7 @@
-/** A post gets its row a moment after it is stored. Its text leaves the draft when its send resolves, and must not vanish in between. */
+/**
+ * Delays the completion of a send until its post is rendered. A post's text leaves the draft when the send resolves,
+ * but its row appears only a moment after it is stored, so the text would otherwise vanish briefly.
+ */
 import { useRef } from "react";
 import { sleep } from "../../../time/timer.js";
 import type { Row } from "../../../conversations/rules/types.js";
@@ -6,14 +9,17 @@ import type { ConversationActions } from "../../../conversations/types.js";
 import { useLayoutEffect } from "../../use_layout_effect.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 
-/** No row comes if the view fails to read. */
+/** The timeout for a sent post's row to appear. The row never appears if the view fails to read the store. */
 const WAIT_MS_MAX = 10_000;
 
 type Send = ConversationActions["send"];
 
-/** Returns a `send` that resolves when its post is among the drawn `rows`, or when the component has gone. */
+/**
+ * Wraps `send` so that it resolves only once the post is among the rendered `rows`, the component has unmounted, or the
+ * wait has timed out.
+ */
 export function useSendUntilDrawn(send: Send, rows: readonly Row[]): Send {
-  /** Ends each wait, by the hash of its post. `undefined` once the component has gone. */
+  /** The controller that ends each pending wait, by post hash. `undefined` once the component has unmounted. */
   const waits = useRef<Map<string, AbortController> | undefined>(undefined);
   const hasRow = useStableCallback((hash: string) => rows.some((row) => row.hash === hash));
   useLayoutEffect(() => {

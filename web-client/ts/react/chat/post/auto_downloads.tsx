@@ -1,4 +1,7 @@
-/** Whether a picture loads by itself depends on who sent it. This file reads the contacts, and tells the pictures of one conversation. */
+/**
+ * Provides the set of a conversation's pictures that may be downloaded automatically. That depends on who sent each
+ * picture, so this file also loads the contacts.
+ */
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useState } from "react";
 import { LiveValue, watchEvents } from "../../../conversations/live.js";
 import type { LoadState } from "../../../conversations/rules/load_state.js";
@@ -26,17 +29,20 @@ function liveContacts(endpoint: Endpoint): LiveValue<ContactsSnapshot> {
   });
 }
 
-/** Reads nothing in a conversation without pictures of others. */
+/**
+ * Returns the agent's contacts, kept up to date. They are loaded only if `rows` contains pictures from other members.
+ */
 function useContacts(rows: readonly Row[]): readonly Contact[] {
   const endpoint = useEndpoint();
   const pictures = rows.filter((row) => !row.mine && claimedPictures(row).length > 0);
   const isNeeded = pictures.length > 0;
   const live = useMemo(() => (endpoint && isNeeded ? liveContacts(endpoint) : undefined), [endpoint, isNeeded]);
   const snapshot = useLive(live, LOADING);
-  // A read that has failed may have missed a block.
+  // After a failed read, trust no contacts, because the stale list may not reflect a recent block.
   const { contacts } = snapshot.error === undefined ? snapshot : LOADING;
 
-  // An own post makes all members known, here or in another conversation, and no event says so.
+  // Posting, in this or another conversation, makes all its members known without firing an event. Reload the contacts
+  // when the status of a picture's author may have changed.
   const known = knownAgents(contacts);
   const lastInDoubt = pictures.findLast(({ author }) => !known.has(author))?.key;
   const hasPosted = rows.some(({ author, status }) => author === endpoint?.address && status !== "waiting");
@@ -46,7 +52,10 @@ function useContacts(rows: readonly Row[]): readonly Contact[] {
   return contacts;
 }
 
-/** Keeps an equal set. Otherwise each signature of a post would render every picture again. */
+/**
+ * Returns the previous set as long as `next` has the same elements. Otherwise every new signature on a post would
+ * re-render all pictures.
+ */
 function useStableSet<T>(next: ReadonlySet<T>): ReadonlySet<T> {
   const [kept, setKept] = useState(next);
   if (kept.size === next.size && [...next].every((item) => kept.has(item))) return kept;
@@ -68,5 +77,5 @@ export function AutoDownloads({ view: { rows, invitation, isBlocked }, children 
   return <Files.Provider value={useStableSet(files)}>{children}</Files.Provider>;
 }
 
-/** Whether this part of a row may be downloaded without a click. */
+/** Returns whether a post's file may be downloaded without a click. */
 export const useIsAutoDownload = (file: FilePart): boolean => useContext(Files)?.has(file) ?? false;

@@ -1,7 +1,9 @@
 /**
- * Lets the app draw a data part as a *card*, with buttons that reply to its post (decision 0094). Start at `DataPart`.
+ * Lets the app render a data part as an *app card*, with buttons that reply to its post (decision 0094). Start at
+ * `DataPart`.
  *
- * A card depends on other rows than its own. It gets them from a context, so a new reply renders no row again.
+ * A card depends on rows other than its own, namely the replies. It reads them from a React context, so a new reply
+ * does not re-render any row.
  */
 import { createContext, memo, type ReactNode, useContext, useMemo, useRef } from "react";
 import { describedExcerpt, describedQuotation, describedText, drawableData } from "../../../rules/display/app_data.js";
@@ -17,27 +19,36 @@ import { awaitsOwnReply, INPUT_DELAY_MS, isSameThread, takesReplies, type Thread
 import { type SenderProps, useDraftStore, useHasReplied } from "../composer/use_draft.js";
 import { useHasLasted } from "../use_has_lasted.js";
 
-/** What {@link ChatProps.renderData} gets for one data part. */
+/** The argument of {@link ChatProps.renderData}, which describes one data part of a post. */
 export interface DataCard {
-  /** Any member can send any JSON. Check its exact form: she would also answer a field that you do not draw. */
+  /**
+   * The part's JSON value. Any member can send any JSON, so validate its exact shape: the user's reply also covers
+   * fields that you do not render.
+   */
   readonly data: JsonValue;
-  /** The post. Check its `from` before you draw a card that only your agent should send. */
+  /** The post that contains the data. Check its `from` before rendering a card that only your agent should send. */
   readonly row: Row;
-  /** The rows that reply to the post, of any member and at any `status`. Her own answer is the one with `mine`. */
+  /** The replies to the post, from any member and with any `status`. The user's own reply has `mine` set. */
   readonly replies: readonly Row[];
   /**
-   * Disable your buttons unless it is set. It is `false` once she has replied, while she cannot write, while the chat warns of changed
-   * posts, and for the card's first half second.
+   * Whether the user can reply now. Disable your buttons while it is `false`: once the user has replied, while writing
+   * is unavailable, while the chat warns of changed posts, and for the first half second after the card appears.
    */
   readonly canReply: boolean;
-  /** Sends a post whose `replyTo` is this one, if `canReply`. The chat shows a failure, and lets her try again. */
+  /**
+   * Sends a reply to the card's post, with `replyTo` set. Does nothing unless `canReply` is true. If sending fails, the
+   * chat shows the error and offers a retry.
+   */
   readonly reply: (content: string | Content) => void;
 }
 
-/** Puts a data part into a few words. `from` is its author, who may be a stranger. Return `undefined` to show the JSON. */
+/**
+ * Returns a short description of a post's data part, or `undefined` to show the JSON. `from` is the author, who may be
+ * a stranger.
+ */
 export type DescribeData = (data: JsonValue, from: Party) => string | undefined;
 
-/** What all cards of a chat share. A new post does not change it. */
+/** The state and callbacks shared by all app cards in a chat. It does not change when a post arrives. */
 interface CardHost {
   readonly render: (card: DataCard) => ReactNode;
   readonly isOpen: boolean;
@@ -49,7 +60,10 @@ const CardsContext = /* @__PURE__ */ createContext<
   { readonly host: CardHost; readonly threads: ReadonlyMap<string, Thread> } | undefined
 >(undefined);
 
-/** Every row reads this, so it is apart from what changes with each post. */
+/**
+ * Provides the app's `describeData`. Every row reads it, so it is separate from `CardsContext`, which changes with each
+ * post.
+ */
 const DescribeContext = /* @__PURE__ */ createContext<DescribeData>(() => undefined);
 
 interface CardsProviderProps extends SenderProps {
@@ -82,16 +96,16 @@ export function CardsProvider(props: CardsProviderProps): ReactNode {
 }
 
 interface DataPartProps {
-  /** That of the post. */
+  /** The hash of the post that contains the part. */
   readonly hash: string;
-  /** Among the post's parts. */
+  /** The part's index within the post. */
   readonly index: number;
   readonly show: Presenter;
-  /** The part as JSON. */
+  /** The part rendered as JSON. */
   readonly children: ReactNode;
 }
 
-/** Draws the app's card for a part, or else its JSON. */
+/** Renders the app's card for a data part, falling back to its JSON. */
 export function DataPart({ hash, index, show, children }: DataPartProps): ReactNode {
   const cards = useContext(CardsContext);
   const thread = cards?.threads.get(hash);
@@ -108,7 +122,7 @@ interface CardProps {
   readonly show: Presenter;
 }
 
-/** `data` and `json` follow from the thread's row. */
+/** Compares a card's props for `memo`. It skips `data` and `json`, which are derived from the thread's row. */
 const isSameCard = (one: CardProps, other: CardProps): boolean =>
   isSameThread(one.thread, other.thread) && one.host === other.host && one.show === other.show;
 
@@ -120,9 +134,9 @@ const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, show
 
   const summary = useRef<HTMLElement>(null);
   const reply = useStableCallback((body: string | Content) => {
-    // An app may call this after a dialog, when the card has been replaced.
+    // An app may call this late, for example after a dialog, when the card has already been replaced.
     if (!canReply || summary.current === null) return;
-    // The pressed button will go, or be disabled.
+    // The pressed button is about to be removed or disabled, so move the focus.
     summary.current.focus({ preventScroll: true });
     host.send(row, body);
   });
@@ -142,13 +156,15 @@ const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, show
   );
 }, isSameCard);
 
-/** A row's `text`, with the app's words for its cards. */
+/** Returns a row's `text`, with each data part replaced by the app's description of it. */
 export function useDescribedText(row: Row): string {
   const describe = useContext(DescribeContext);
   return useMemo(() => describedText(row, (data) => describe(data, row.from)), [row, describe]);
 }
 
-/** The text of a quotation. It has the app's words for a card if the quoted post is loaded. */
+/**
+ * Renders the text of a quotation. If the quoted post is loaded, its data parts are replaced by the app's descriptions.
+ */
 export function QuotedText({
   quotation,
   show,

@@ -1,4 +1,7 @@
-/** Draws what `displayOf` says that a post shows. It decides nothing about a post, so the chat agrees with the report on an export. */
+/**
+ * Renders a post's content and marks as computed by `displayOf`. It makes no decisions of its own, so the chat always
+ * agrees with the report on an export.
+ */
 import { type ReactNode, useContext } from "react";
 import type { PostMark } from "../../../rules/display/types.js";
 import type { AgentAddress, Party } from "../../../rules/types.js";
@@ -9,7 +12,10 @@ import { Names } from "../names.js";
 import { Parts } from "./parts.js";
 import type { Presenter } from "../presenter.js";
 
-/** Honest posts cross and overtake each other every day. If that were an alert, people would learn to overlook alerts. */
+/**
+ * The CSS class, and so the severity, of each kind of mark. Honest posts routinely cross and overtake each other, so
+ * those marks are only hints; as alerts, they would teach users to ignore alerts.
+ */
 const MARK_CLASSES: Record<PostMark["kind"], string> = {
   "other-posts": "conclave-alert",
   missing: "conclave-alert",
@@ -22,7 +28,10 @@ const MARK_CLASSES: Record<PostMark["kind"], string> = {
   "no-context": "conclave-hint",
 };
 
-/** After an absence, the newest posts are shown first, and nothing can be compared until the others have come. */
+/**
+ * Returns the CSS class for a mark. `unchecked` is only a hint on an uncertified post: after time offline, the newest
+ * posts are shown first, and cannot be checked until the earlier ones arrive.
+ */
 function classOf(kind: PostMark["kind"], { status }: Row): string {
   return kind === "unchecked" && status !== "certified" ? "conclave-hint" : MARK_CLASSES[kind];
 }
@@ -51,18 +60,22 @@ function Quote({ row: { quotation }, members, onGoTo, show }: DisplayProps): Rea
   );
 }
 
-/** Everything that a member wrote stands inside the bubble, and the marks stand outside. So no text can imitate a mark. */
+/**
+ * Renders a post's bubble and its marks. Everything that the author wrote is inside the bubble and the marks are
+ * outside, so no text can imitate a mark.
+ */
 export function Display(props: DisplayProps): ReactNode {
   const { row, show } = props;
   const author = row.mine ? undefined : show.name(row.from);
   const formatsText = useContext(RenderTextContext) !== undefined;
-  // Several disguises can have the same words.
+  // Deduplicate by text, because several `disguise` marks can have the same wording.
   const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, author), mark.kind]));
   return (
     <>
       <div className="conclave-bubble" data-hash={row.hash}>
         <Quote {...props} />
-        {/* Until a post is certified, a dishonest author can still replace its files and cards. */}
+        {/* Keyed by hash, because a dishonest author can replace a post's files and app cards until it is
+            certified. */}
         <Parts key={row.hash} hash={row.hash} parts={row.parts} row={formatsText ? row : undefined} show={show} />
       </div>
       {Array.from(marks, ([text, kind]) => (

@@ -1,6 +1,7 @@
 /**
- * A canvas needs as many pixels as it has on the screen: with fewer it stays small, and with more the browser skips some, which can
- * show another picture (decision 0094). Every picture in the chat is therefore a `Drawing`, which is redrawn when its frame changes.
+ * Draws pictures on a canvas that matches its size on screen. With too few pixels the picture stays small, and with too
+ * many the browser skips some when downscaling, which can reveal a different picture (decision 0094). Every picture in
+ * the chat is therefore a `Drawing`, which is redrawn when its frame changes.
  */
 import { type ReactNode, useEffect, useRef, useState } from "react";
 import { drawEnlargedPicture, drawPicture } from "../../../evidence/draw_picture.js";
@@ -9,10 +10,12 @@ import { useStableCallback } from "../../use_stable_callback.js";
 import { fitsIn, needsRedraw, type Pixels } from "../rules/pictures.js";
 import type { ChatWords } from "../words.js";
 
-/** A redraw decodes the whole file again, so it is debounced while the user drags the window's edge. */
+/**
+ * The debounce delay for redraws, such as while the user resizes the window. Each redraw decodes the whole file again.
+ */
 const REDRAW_DELAY_MS = 100;
 
-/** Why there is no picture. Only a download that has failed is worth another attempt. */
+/** The reason why a picture cannot be shown. Only a failed download is worth retrying. */
 export type Failure = Exclude<PictureCheck, "picture"> | { readonly error: unknown };
 
 export function failureText(failure: Failure, words: ChatWords): string {
@@ -20,19 +23,22 @@ export function failureText(failure: Failure, words: ChatWords): string {
   return typeof failure === "string" ? words.noPicture : words.error(failure.error);
 }
 
-/** Gets a picture's file and passes it to `draw`. It is called again for each redraw, so that no file stays in memory. */
+/**
+ * Fetches a picture's file and passes it to `draw`. It is called again for each redraw, so that the file need not stay
+ * in memory.
+ */
 export type PictureSource = (signal: AbortSignal, draw: (file: Blob) => Promise<PictureCheck>) => Promise<PictureCheck>;
 
-/** Calls `onChange` after `frame` has been resized or the screen's density has changed, until `signal` aborts. */
+/** Calls `onChange` after `frame` is resized or the screen's pixel density changes, until `signal` aborts. */
 function watchPixels(frame: HTMLElement, onChange: () => void, signal: AbortSignal): void {
-  // The DOM of a test runner may have no observers.
+  // A test runner's DOM may not implement `ResizeObserver`.
   if (typeof ResizeObserver === "undefined") return;
   let timer: ReturnType<typeof setTimeout> | undefined;
   function debounce(): void {
     clearTimeout(timer);
     timer = setTimeout(onChange, REDRAW_DELAY_MS);
   }
-  // Zooming, or moving the window to another screen, can change the density and leave the size in CSS pixels alone.
+  // Zooming, or moving the window to another screen, can change the density without changing the size in CSS pixels.
   function watchDensity(): void {
     const density = globalThis.matchMedia?.(`(resolution: ${devicePixelRatio}dppx)`);
     density?.addEventListener("change", () => (debounce(), watchDensity()), { once: true, signal });
@@ -47,7 +53,10 @@ function roomIn({ clientWidth, clientHeight }: HTMLElement): Pixels {
   return { width: clientWidth * devicePixelRatio, height: clientHeight * devicePixelRatio };
 }
 
-/** A canvas takes one CSS pixel for each of its own by default. On a page that is zoomed out, that is less than a device pixel. */
+/**
+ * Sets the canvas's CSS size so that each canvas pixel covers at least one device pixel. By default a canvas pixel
+ * takes one CSS pixel, which is less than a device pixel when the page is zoomed out.
+ */
 function layOut({ style, width, height }: HTMLCanvasElement): void {
   const isZoomedOut = devicePixelRatio < 1;
   style.width = isZoomedOut ? `${width / devicePixelRatio}px` : "";
@@ -55,14 +64,14 @@ function layOut({ style, width, height }: HTMLCanvasElement): void {
 }
 
 interface DrawingProps {
-  /** Must give the same file for as long as the component is mounted. */
+  /** Supplies the picture's file. It must supply the same file for as long as the component is mounted. */
   readonly source: PictureSource;
   /** The picture's name for screen readers. */
   readonly name: string;
-  /** Allows more pixels. Only one such picture may be on the page. */
+  /** Whether to allow the higher resolution of the enlarged view. At most one picture on the page may set this. */
   readonly isEnlarged?: boolean;
   readonly onFailure: (failure: Failure) => void;
-  /** Shown until the picture is drawn. */
+  /** A placeholder to show until the picture is drawn. */
   readonly children?: ReactNode;
 }
 
@@ -77,13 +86,13 @@ export function Drawing({ name, isEnlarged = false, children, ...props }: Drawin
     const frame = canvas.parentElement as HTMLElement;
     const mounted = new AbortController();
     const { signal } = mounted;
-    /** The room that the canvas's pixels were drawn for. */
+    /** The available space, in device pixels, for which the canvas was last drawn successfully. */
     let drawnFor: Pixels | undefined;
-    /** The room of the last attempt, which is not repeated even if it has failed. */
+    /** The available space at the last attempt. An attempt is not repeated for the same size, even if it failed. */
     let triedFor: Pixels | undefined;
     let isBusy = false;
 
-    // The frame is measured after the download, so that a resize never restarts one.
+    // Measure the frame after the download, so that a resize never restarts the download.
     function draw(file: Blob): Promise<PictureCheck> {
       triedFor = roomIn(frame);
       const box = { width: frame.clientWidth, height: frame.clientHeight };
@@ -95,7 +104,8 @@ export function Drawing({ name, isEnlarged = false, children, ...props }: Drawin
         drawnFor = triedFor;
         setIsDrawn(true);
       } else if (drawnFor === undefined || !fitsIn(canvas, roomIn(frame))) return onFailure(result);
-      // After a failed redraw, as when the file has expired, the earlier pixels are still a true picture if they fit.
+      // If a redraw fails, for example because the file has expired, the previous pixels remain accurate as long as
+      // they fit.
       isBusy = false;
       update();
     }
@@ -114,7 +124,7 @@ export function Drawing({ name, isEnlarged = false, children, ...props }: Drawin
     watchPixels(frame, update, signal);
     return () => {
       mounted.abort();
-      // This frees the pixels without waiting for the garbage collector.
+      // Free the pixel buffer without waiting for the garbage collector.
       canvas.width = 0;
     };
   }, [source, isEnlarged, onFailure]);

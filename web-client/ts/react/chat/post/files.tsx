@@ -1,4 +1,4 @@
-/** Shows a file with its name and size, and the progress of its transfer. Only a picture can be downloaded before the person asks. */
+/** Renders a file's name, size and transfer progress. Only pictures can be downloaded without the user asking. */
 import { memo, type ReactNode, useState } from "react";
 import { bytesOf } from "../../../rules/content/file_label.js";
 import { safeFileName } from "../../../rules/content/file_name.js";
@@ -11,19 +11,25 @@ import { saveFile } from "./save_file.js";
 import type { Presenter } from "../presenter.js";
 import { Alert, Button, useTask } from "../task.js";
 
-/** A report quotes a file's type, and its author can spell words in it. So the chat shows every type but these. */
+/**
+ * Matches the common media types, which the chat does not display. It displays every other type, because an author
+ * could hide a message in it, and the report on an export quotes it.
+ */
 const COMMON_TYPE =
   /^(?:|text\/(?:csv|plain)|image\/(?:gif|jpeg|png|webp)|application\/(?:json|octet-stream|pdf|zip|vnd\.openxmlformats-officedocument\.(?:spreadsheetml\.sheet|wordprocessingml\.document)))$/;
 
 interface FileCardProps {
   readonly file: Pick<FilePart, "name" | "size" | "type">;
-  /** Whether the card is the caption of a picture. It then has no frame of its own, so it says what it is. */
+  /**
+   * Whether this is the caption of a picture. A caption has no border of its own, so its size line labels the file as a
+   * picture.
+   */
   readonly isCaption?: boolean;
-  /** Takes the place of the file's icon. */
+  /** A thumbnail to show instead of the file icon. */
   readonly thumbnail?: ReactNode;
-  /** Shown below the file's size, as a progress bar is. */
+  /** Content to show below the file's size, such as a progress bar. */
   readonly note?: ReactNode;
-  /** The file's button. */
+  /** The action button for the file. */
   readonly children?: ReactNode;
   readonly show: Presenter;
 }
@@ -34,7 +40,7 @@ export function FileCard({ file, isCaption, thumbnail, note, children, show }: F
     <div className="conclave-attachment">
       {thumbnail}
       <span>
-        {/* From right to left, a name could show another word in the place of its ending. */}
+        {/* Force left-to-right, because right-to-left text could make another word appear to be the extension. */}
         <bdi dir="ltr" translate="no">
           {safeFileName(file.name)}
         </bdi>
@@ -53,7 +59,7 @@ interface PostFileProps {
   readonly show: Presenter;
 }
 
-/** A file that a post names. */
+/** Renders a file attached to a post, with its download button and, for a picture, the picture itself. */
 export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: PostFileProps): ReactNode {
   const endpoint = useEndpoint();
   const { isBusy, failure, run, cancel } = useTask(show);
@@ -66,7 +72,7 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: P
     const blob = await endpoint?.download(file, { signal, onProgress });
     if (blob === undefined) return;
     saveFile(blob, file.name);
-    // A report shows a picture under any name, so the chat does too once it has the bytes.
+    // The report on an export shows a picture whatever its name, so the chat does the same once it has the bytes.
     if (checkPicture(await bytesOf(blob)) === "picture") askPicture();
   }
   const name = safeFileName(file.name);

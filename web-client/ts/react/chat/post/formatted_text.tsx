@@ -1,6 +1,6 @@
 /**
  * Lets the app format a text part, for example as Markdown (decision 0094). Formatting can hide words that the author
- * signed, so the plain text always stays one click away. Start at `FormattedText`.
+ * signed, so the plain text is always one click away. Start at `FormattedText`.
  */
 import { createContext, type ReactNode, useContext } from "react";
 import { drawableText } from "../../../rules/display/app_data.js";
@@ -8,11 +8,11 @@ import type { Row } from "../../../conversations/rules/types.js";
 import { Guarded, useGuarded } from "../app_code.js";
 import type { Presenter } from "../presenter.js";
 
-/** What {@link ChatProps.renderText} receives for one text part. */
+/** The argument of {@link ChatProps.renderText}, which describes one text part of a post. */
 export interface PostText {
-  /** The text, as the chat would show it. */
+  /** The plain text, as the chat would show it by default. */
   readonly text: string;
-  /** The post. Check its `from`, and format only the text of authors that you trust. */
+  /** The post that contains the text. Check its `from`, and format only the text of authors that you trust. */
   readonly row: Row;
 }
 
@@ -24,11 +24,11 @@ interface FormattedTextProps {
   /** The part's index among the post's parts. */
   readonly index: number;
   readonly show: Presenter;
-  /** The part as plain text. */
+  /** The part rendered as plain text. */
   readonly children: ReactNode;
 }
 
-/** Draws the app's version of a text part, or else the plain text. */
+/** Renders the app's formatted version of a text part, falling back to the plain text. */
 export function FormattedText({ row, index, show, children }: FormattedTextProps): ReactNode {
   const render = useGuarded("renderText", useContext(RenderTextContext));
   const text = drawableText(row, index);

@@ -1,8 +1,11 @@
-/** Draws a text with its links. `linkedBlocks` decides what is a link. */
+/** Renders text with clickable links. `linkedBlocks` decides what counts as a link. */
 import type { ReactNode } from "react";
 import { linkedBlocks, type TextRun } from "../../../rules/content/links.js";
 
-/** A link has no direction of its own: that would draw the words around it in another order than the report does. */
+/**
+ * Renders a run of plain text or a link. Links deliberately have no `dir`, which would order the surrounding words
+ * differently from the report on an export.
+ */
 function drawRun({ text, isLink }: TextRun, index: number): ReactNode {
   if (!isLink) return text;
   return (
@@ -12,6 +15,6 @@ function drawRun({ text, isLink }: TextRun, index: number): ReactNode {
   );
 }
 
-/** Returns what stands in each block of a text. */
+/** Splits a text into blocks and returns the content of each, with at most `limit` links in total. */
 export const blocksWithLinks = (text: string, limit: number): ReactNode[] =>
   linkedBlocks(text, limit).map((runs) => runs.map(drawRun));

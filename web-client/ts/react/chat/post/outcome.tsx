@@ -1,4 +1,4 @@
-/** Draws what `rules/outcome.ts` says of a post, and tells the chat when a post is overdue. */
+/** Renders a post's certification status as computed by `rules/outcome.ts`, and tracks when a post becomes overdue. */
 import type { ReactNode } from "react";
 import type { Row, RowHeader } from "../../../conversations/rules/types.js";
 import { useReadable } from "../../provider.js";
@@ -7,11 +7,14 @@ import { type OutcomeFacts, outcomeOf, overdueInMs } from "../rules/outcome.js";
 import { timesOf } from "../rules/post.js";
 import { useHasLasted } from "../use_has_lasted.js";
 
-/** Whether a post is still uncertified after the usual time. Without this delay, a warning would flash at every post. */
+/**
+ * Returns whether a post is still uncertified after the time that certification usually takes. Without this delay, a
+ * warning would flash for every post.
+ */
 export function useIsOverdue(row: RowHeader | undefined): boolean {
   const endpoint = useReadable();
   const isUncertified = endpoint !== undefined && row?.progress !== undefined;
-  // Estimate: it only chooses what is shown.
+  // Estimate: this time only affects what is displayed.
   const delayMs = isUncertified ? overdueInMs(endpoint.now(), timesOf(row).time) : Infinity;
   return useHasLasted(isUncertified ? row.key : undefined, delayMs);
 }

@@ -1,6 +1,6 @@
 /**
- * Draws the parts of a post. A hostile post can take a browser seconds to lay out, so a long text, and a long list of parts, is drawn in
- * *blocks*. All are in the document, but the browser lays out only those near the screen.
+ * Renders the parts of a post. A malicious post can take a browser seconds to lay out, so long texts and long lists of
+ * parts are split into *blocks*. All blocks are in the document, but the browser lays out only those near the viewport.
  */
 import { memo, type ReactNode } from "react";
 import { BLOCK_LENGTH, textBlocks } from "../../../rules/content/blocks.js";
@@ -21,17 +21,23 @@ const block = (children: ReactNode, index: number): ReactNode => (
   </div>
 );
 
-/** The parts of a post share its limit of links. Data has none, because JSON respells a URL. */
+/**
+ * Renders a text or data part. A post's link limit is divided among its parts. Data parts get no links, because JSON
+ * escaping can alter a URL.
+ */
 function drawText({ kind, text }: ShownPart, partCount: number): ReactNode {
   const blocks = kind === "text" ? blocksWithLinks(text, Math.floor(LINKS_MAX / partCount)) : textBlocks(text);
   return text.length > BLOCK_LENGTH ? blocks.map(block) : blocks[0];
 }
 
 interface PartsProps {
-  /** That of the post. */
+  /** The hash of the post that contains the parts. */
   readonly hash: string;
   readonly parts: readonly ShownPart[];
-  /** The post, only if the app has a `renderText`. A row changes with every signature, which defeats the `memo` below. */
+  /**
+   * The post's row, passed only if the app supplies `renderText`. A row changes with every signature, which defeats the
+   * `memo` around `Parts`.
+   */
   readonly row: Row | undefined;
   readonly show: Presenter;
 }

@@ -1,6 +1,7 @@
 /**
- * Shows a post's picture. Its frame has the same size in every state, so nothing moves when it loads. Only a picture near the screen has
- * pixels. One that returns is read from the endpoint's cache of files.
+ * Renders a picture attached to a post. Its frame has the same size in every state, so the layout does not shift when
+ * it loads. Only pictures near the viewport are drawn, and one that scrolls back into view is reloaded from the
+ * endpoint's file cache.
  */
 import { type ReactNode, useEffect, useState } from "react";
 import { safeFileName } from "../../../rules/content/file_name.js";
@@ -13,10 +14,13 @@ import type { Presenter } from "../presenter.js";
 import { Button } from "../task.js";
 import { Viewer } from "./viewer.js";
 
-/** An endpoint runs four transfers at once. Pictures leave two for those that the person has asked for. */
+/**
+ * Limits concurrent picture loads. An endpoint runs four transfers at a time, so this leaves two for transfers that the
+ * user has requested.
+ */
 const loads = /* @__PURE__ */ new Semaphore(2);
 
-/** Whether an element is at most one height of the list of posts away from the visible ones. */
+/** Returns whether an element is visible in the timeline, or within one timeline height of the visible area. */
 function useIsNear(element: Element | null): boolean {
   const [isNear, setIsNear] = useState(false);
   useEffect(() => {
@@ -35,7 +39,7 @@ function useIsNear(element: Element | null): boolean {
 
 interface PictureProps {
   readonly file: FilePart;
-  /** Whether the person has asked for this file. */
+  /** Whether the user has explicitly requested this file. */
   readonly isAsked: boolean;
   readonly onAsk: () => void;
   readonly show: Presenter;
@@ -52,11 +56,11 @@ export function Picture({ file, isAsked, onAsk, show }: PictureProps): ReactNode
   const name = safeFileName(file.name);
   const source: PictureSource | undefined =
     endpoint && isWanted ? async (signal, draw) => draw(await endpoint.download(file, { signal })) : undefined;
-  // The viewer unmounts without a source, and must not reopen by itself when there is one again.
+  // The viewer unmounts when the source goes away, and must not reopen by itself when a source is available again.
   if (isEnlarged && source === undefined) setIsEnlarged(false);
 
   function ask(): void {
-    // The pressed button goes.
+    // The pressed button is about to disappear, so move the focus to the frame.
     frame?.focus({ preventScroll: true });
     setFailure(undefined);
     onAsk();
@@ -97,7 +101,8 @@ export function Picture({ file, isAsked, onAsk, show }: PictureProps): ReactNode
         ref={setFrame}
         className="conclave-picture"
         tabIndex={-1}
-        // Otherwise a screen reader would announce each picture that scrolls near.
+        // Announce only requested pictures, or a screen reader would announce every picture that scrolls near the
+        // viewport.
         aria-live={isAsked ? "polite" : "off"}
       >
         {inside()}

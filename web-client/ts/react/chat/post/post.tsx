@@ -1,4 +1,6 @@
-/** One post of a chat: its author, all that it says, and the line below with its time and how far it is signed. */
+/**
+ * Renders one post in the chat: its author, its full content, and the status line with its time and signing progress.
+ */
 import { memo, type ReactNode, useEffect, useRef, useState } from "react";
 import type { AgentAddress, Party } from "../../../rules/types.js";
 import type { Row } from "../../../conversations/rules/types.js";
@@ -13,10 +15,10 @@ import type { OutcomeFacts } from "../rules/outcome.js";
 import { quorumOf, signersOf, timesOf } from "../rules/post.js";
 import type { Scroller } from "../timeline/scroller.js";
 
-/** A larger group gets a count in place of circles. */
+/** The largest group that gets one circle per signer. Larger groups show a count instead. */
 const CIRCLES_MAX = 6;
 
-/** A member that can sign. */
+/** A conversation member, as shown in a post's signing progress. */
 export interface Signer {
   readonly agent: AgentAddress;
   readonly party: Party;
@@ -28,7 +30,7 @@ interface PostProps {
   readonly isChanged: boolean;
   /** Whether the post above has the same author. */
   readonly continues: boolean;
-  /** Only the last post is a stop for the Tab key. The arrow keys reach the others. */
+  /** Whether this is the last post, which is the only one in the tab order. The arrow keys reach the others. */
   readonly isLast: boolean;
   readonly members: readonly Signer[];
   readonly outcomeFacts: OutcomeFacts;
@@ -55,7 +57,7 @@ interface SignerCountProps extends Pick<PostProps, "members" | "show"> {
   readonly done: readonly AgentAddress[];
 }
 
-/** A circle for each member, which fills when that member has taken the step. */
+/** Renders one circle per member, filled once that member has signed or stored the post, depending on `kind`. */
 function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode {
   const nameOf = ({ party, isOwn }: Signer): string => (isOwn ? show.words.you : show.name(party));
   const title = show.words[`${kind}By`](show.list(members.filter(({ agent }) => done.includes(agent)).map(nameOf)));
@@ -76,7 +78,7 @@ function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode
   );
 }
 
-/** Each signature changes one row, and the others are not rendered again. */
+/** Renders one post. It is memoised, so a new signature re-renders only the row that it affects. */
 export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps): ReactNode {
   const { row, continues, isLast, members, scroller, renderDetails, show } = props;
   const { words } = show;
@@ -88,7 +90,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
   }, [isOpen, scroller]);
   const { signed, stored } = signersOf(row);
   const quorum = quorumOf(row, members.length);
-  // Screen readers announce new posts and the end of an own one, but not each signature.
+  // Screen readers announce new posts and the final status of the user's own posts, but not each signature.
   const live = row.mine && (row.status === "certified" || row.status === "failed") ? undefined : "off";
   return (
     <li

@@ -1,13 +1,22 @@
-/** The arrow keys focus the line below a post, and a screen reader says only that line's name. This file puts the post into that name. */
+/**
+ * Builds a post's screen reader label. The arrow keys focus the status line below a post, and a screen reader announces
+ * only that line's accessible name, so the name must include the post itself.
+ */
 import { shortenedText } from "../../../rules/display/excerpt.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import type { Presenter } from "../presenter.js";
 
-/** A name is spoken in one piece. The whole post stands above it, where a screen reader can move by lines. */
+/**
+ * The maximum length of the post's text in its label. A label is spoken in one go, whereas the full post above it can
+ * be navigated line by line.
+ */
 const TEXT_LENGTH_MAX = 300;
 const FILES_MAX = 3;
 
-/** The author, the start of the post, and all its warnings. No text is so long that it pushes out a file or a warning. */
+/**
+ * Returns a post's screen reader label: the author, the start of the text, the first files and all warnings. The text
+ * is truncated separately, so it can never crowd out a file or a warning.
+ */
 export function labelOf(row: Row, isChanged: boolean, show: Presenter): string {
   const { words } = show;
   const { quotation } = row;
@@ -27,6 +36,9 @@ export function labelOf(row: Row, isChanged: boolean, show: Presenter): string {
   return `${author}: ${sentences.flatMap((sentence) => (sentence ? withPause(sentence) : [])).join(" ")}`;
 }
 
-/** Without it, "I offer 5" would run into the time that follows. */
+/**
+ * Appends a full stop if the sentence has no closing punctuation, so that a screen reader pauses. Otherwise "I offer 5"
+ * would run into the time that follows.
+ */
 const withPause = (sentence: string): string =>
   /[\p{Sentence_Terminal}…]$/u.test(sentence) ? sentence : `${sentence}.`;

@@ -1,4 +1,7 @@
-/** Shows one picture as large as the window allows, in a modal dialog. The browser traps the focus there, and returns it on closing. */
+/**
+ * Shows one picture as large as the window allows, in a modal dialog. The browser traps the focus in the dialog and
+ * restores it on closing.
+ */
 import { type MouseEvent, type ReactNode, useId, useLayoutEffect, useRef, useState } from "react";
 import { viewerClosed, viewerOpened } from "../open_viewers.js";
 import type { Presenter } from "../presenter.js";
@@ -7,9 +10,9 @@ import { Drawing, type Failure, failureText, type PictureSource } from "./drawin
 
 interface ViewerProps {
   readonly source: PictureSource;
-  /** The file's name, after `safeFileName`. */
+  /** The file's name, already sanitised with `safeFileName`. */
   readonly name: string;
-  /** Called when the dialog has closed. The parent then unmounts it, which frees the pixels. */
+  /** Called when the dialog has closed. The parent then unmounts the viewer, which frees the canvas. */
   readonly onClose: () => void;
   readonly show: Presenter;
 }
@@ -28,11 +31,12 @@ export function Viewer({ source, name, onClose, show: { words } }: ViewerProps):
   function close(): void {
     const element = dialog.current as HTMLDialogElement;
     element.close();
-    // The `close` event is asynchronous, so the second click of a double click could arrive before it.
+    // Record the close now, because the `close` event is asynchronous and the second click of a double click could
+    // arrive before it.
     viewerClosed(element);
   }
   function closeOnBackdrop({ target, detail }: MouseEvent): void {
-    // The first click of a double click has opened the dialog.
+    // Ignore the second click of the double click that opened the dialog.
     if (detail < 2 && (target as Element).matches("dialog, dialog > div")) close();
   }
   return (
@@ -41,10 +45,11 @@ export function Viewer({ source, name, onClose, show: { words } }: ViewerProps):
       className="conclave-viewer"
       aria-labelledby={nameId}
       aria-describedby={captionId}
-      // The dialog can be inside the list of posts, which is a live region.
+      // The dialog may be inside the timeline, which is a live region.
       aria-live="off"
       onClick={closeOnBackdrop}
-      // React bubbles these events, so they would scroll the posts, or close an app's own dialog around the chat.
+      // React bubbles these events, so they would otherwise scroll the timeline or close an app's own dialog around the
+      // chat.
       onKeyDown={(event) => event.stopPropagation()}
       onCancel={(event) => event.stopPropagation()}
       onClose={(event) => (event.stopPropagation(), onClose())}

@@ -1,16 +1,20 @@
 /**
- * An app's callbacks get what strangers wrote, and its words come from a table that can lack an entry. If either threw during a render,
- * React would remove the whole app, at every visit. So the chat runs all such code through `callApp`. Does no I/O.
+ * Shields the chat from exceptions in app code. An app's callbacks receive content written by strangers, and its
+ * translation table may be missing an entry. If either threw during a render, React would unmount the whole app on
+ * every visit, so the chat runs all such code through `callApp`. Does no I/O.
  */
 import { isError } from "../../../rules/util/kinds.js";
 
-/** Is told each time that a value of the app is not used. `value` names it, as in `words.party`. */
+/** Called whenever a value supplied by the app is rejected. `value` identifies it, for example `words.party`. */
 export type OnInvalid = (value: string, reason: string) => void;
 
-/** An error's message may quote a post, so this gives only its name. */
+/** Describes a thrown error for the log. It includes only the error's name, because the message may quote a post. */
 export const reasonOf = (error: unknown): string => `it threw ${isError(error) ? error.name : typeof error}`;
 
-/** Returns `undefined` if `run` throws. */
+/**
+ * Runs app code and returns its result. If `run` throws, reports that to `onInvalid` under the name `value` and returns
+ * `undefined`.
+ */
 export function callApp<Result>(
   value: string,
   run: () => Result,
@@ -24,6 +28,9 @@ export function callApp<Result>(
   }
 }
 
-/** An app may pass on a field of a stranger's data, which need not be a string. */
+/**
+ * Returns `value` if it is a non-empty string, and otherwise `undefined`. An app may pass through a field of a
+ * stranger's data, which can have any type.
+ */
 export const asText = (value: unknown): string | undefined =>
   typeof value === "string" && value !== "" ? value : undefined;

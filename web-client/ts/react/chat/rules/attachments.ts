@@ -1,13 +1,19 @@
 /**
- * A person can choose, drop or paste anything, and should not learn only at "Send" that a post cannot carry it. These rules decide which
- * files join her draft. Does no I/O.
+ * Decides which files can be attached to a draft. A user can choose, drop or paste anything, and should not have to
+ * press "Send" to find out that a post cannot carry it. Does no I/O.
  */
 import { FILE_BYTES_MAX } from "../../../rules/content/fields.js";
 
-/** A post describes each of its files. With the longest names and types, this many take about half of its room. */
+/**
+ * The maximum number of files per post. A post contains each file's metadata, and with the longest names and types,
+ * this many files use about half of its size limit.
+ */
 export const ATTACHMENTS_MAX = 20;
 
-/** A browser gives a folder as a `File` too, which fails only when it is read. */
+/**
+ * A file that the user has chosen, dropped or pasted. Browsers also represent a folder as a `File`, which fails only
+ * when it is read.
+ */
 export interface OfferedFile {
   readonly file: File;
   readonly isFolder: boolean;
@@ -15,7 +21,7 @@ export interface OfferedFile {
 
 export type RefusalReason = "folder" | "too-large" | "too-many";
 
-/** The files that were left out, by their reason. */
+/** The files that could not be attached, grouped by reason. */
 export type Refusals = ReadonlyMap<RefusalReason, readonly File[]>;
 
 function reasonAgainst({ file, isFolder }: OfferedFile, attached: number): RefusalReason | undefined {
@@ -24,7 +30,10 @@ function reasonAgainst({ file, isFolder }: OfferedFile, attached: number): Refus
   return attached >= ATTACHMENTS_MAX ? "too-many" : undefined;
 }
 
-/** Returns the draft's files with all offered ones that a post can carry. */
+/**
+ * Returns the `attached` files plus every `offered` file that the post can carry, along with the files that were
+ * rejected.
+ */
 export function addFiles(
   attached: readonly File[],
   offered: readonly OfferedFile[],
@@ -41,17 +50,21 @@ export function addFiles(
 }
 
 /**
- * Whether a file is a photo or a video, in which a camera may have recorded its location. This includes formats that the chat cannot
- * draw. The metadata is not parsed, because a parser that missed a location would suggest that there is none.
+ * Returns whether a file is a photo or video, in which a camera may have recorded the location. This includes formats
+ * that the chat cannot display. The metadata is not parsed, because a parser that missed a location would suggest that
+ * there is none.
  */
 export function mayHaveLocation({ name, type }: Pick<File, "name" | "type">): boolean {
-  // A browser gives no type for a format that the operating system does not know.
+  // Check the extension too, because browsers report no type for a format that the operating system does not recognise.
   return (
     /^(?:image|video)\//.test(type) || /\.(?:arw|avif|cr[23]|dng|hei[cf]|jpe?g|mov|mp4|nef|png|tiff?|webp)$/i.test(name)
   );
 }
 
-/** A clipboard can have both. An office app adds a picture of the copied text, and a file manager adds the path of the copied file. */
+/**
+ * Returns whether a paste should be treated as text rather than files. The clipboard can contain both: office apps add
+ * a picture of the copied text, and file managers add the path of the copied file.
+ */
 export function isTextPaste(text: string, [first, ...others]: readonly File[]): boolean {
   if (first === undefined) return true;
   const isOnePicture = others.length === 0 && first.type.startsWith("image/");

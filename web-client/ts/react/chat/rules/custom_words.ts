@@ -1,12 +1,18 @@
-/** Checks every word that an app has given, and falls back to its default. Does no I/O. */
+/**
+ * Validates the custom strings that an app supplies in `words`, falling back to the default for each invalid one. Does
+ * no I/O.
+ */
 import { callApp, type OnInvalid } from "./app_calls.js";
 
-/** The only word that may return `undefined`. */
+/** The only entry of `words` that may return `undefined`. */
 const OPTIONAL_WORD = "tag";
 
 type WordFunction = (...values: unknown[]) => unknown;
 
-/** Returns words that have the types of their defaults, and that neither throw nor return anything but a text. */
+/**
+ * Merges the app's `custom` strings over `defaults`. Each resulting entry has the same type as its default, and a
+ * function that throws or returns an invalid result falls back to the default.
+ */
 export function checkedWords<Words extends object>(defaults: Words, custom: unknown, onInvalid: OnInvalid): Words {
   if (custom === undefined) return defaults;
   if (typeof custom !== "object" || custom === null) {
@@ -21,7 +27,10 @@ export function checkedWords<Words extends object>(defaults: Words, custom: unkn
 }
 
 function checkedWord(custom: object, name: string, fallback: unknown, onInvalid: OnInvalid): unknown {
-  /** Runs code of the app. A getter is such code too. */
+  /**
+   * Runs app code, which includes property getters. Falls back to `otherwise` if it throws or its result's type is not
+   * in `types`.
+   */
   function attempt(run: () => unknown, types: readonly string[], otherwise: () => unknown): unknown {
     const call = callApp(`words.${name}`, run, onInvalid);
     if (call === undefined) return otherwise();

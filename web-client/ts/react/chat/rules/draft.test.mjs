@@ -1,4 +1,4 @@
-// A text is always in exactly one place: the field, the unsent posts, or the store.
+// Tests that a piece of text is always in exactly one place: the field, the unsent posts or the store.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ test("no order of typing, sending, failing and retrying loses or doubles a word 
       let draft = new Draft();
       const written = [];
       const stored = [];
-      /** The calls of `send` that have not ended. */
+      /** The `send` calls still in flight. */
       const calls = [];
       const start = (next) => next && ((draft = next.draft), calls.push(next.post));
       for (const [at, [action, choice]] of steps.entries()) {
@@ -77,7 +77,7 @@ test("blanks are not sent, and the longest text that is offered fits into a post
   assert.equal(typed(" \n").submit([]), undefined);
   const hashes = Array.from({ length: 66 }, (_, index) => `pit_${String(index).padStart(43, "0")}`);
   const [after, replyTo, first, ...meanwhile] = hashes;
-  // A file without a media type is sent with this one.
+  // This is the media type sent for a file that has none.
   const fields = { conclave: "file", type: "application/octet-stream", size: 26_214_400, key: "A".repeat(43) };
   const partOf = ({ name }) => ({
     type: "data",

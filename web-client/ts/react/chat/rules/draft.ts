@@ -1,7 +1,8 @@
 /**
- * A chat must neither lose a text nor send it twice. So a text is always in exactly one place: in the message field, among the *unsent*
- * posts, or in a stored post. Only the user moves an unsent post back into the field, so a late failure never changes what is being
- * typed. The field's text is also saved, and `restore` brings it back after a reload or from another tab. Does no I/O.
+ * The state of a conversation's draft. A chat must neither lose text nor send it twice, so text is always in exactly
+ * one place: the message field, an *unsent* post or a stored post. Only the user moves an unsent post back into the
+ * field, so a late failure never changes what is being typed. The field's text is also saved, and `restore` brings it
+ * back after a reload or from another tab. Does no I/O.
  */
 import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
 import type { Content } from "../../../rules/types.js";
@@ -9,60 +10,69 @@ import { type Anchor, lastSettledOf } from "../../../conversations/rules/shown.j
 import type { Row } from "../../../conversations/rules/types.js";
 import type { SavedDraft } from "./saved_draft.js";
 
-/** The room that a post's context and framing take, if the context lists 64 hashes. */
+/** The space reserved for a post's context and framing, assuming that the context lists 64 hashes. */
 const CONTEXT_BYTES = 3_500;
 
-/** The room that a file's part takes, besides its name and media type. */
+/** The space that a file part takes in a post, excluding its name and media type. */
 const FILE_PART_BYTES = 320;
 
-/** A send can end before its reply has a row, if she has left the chat. Only the last few must be remembered. */
+/**
+ * How many stored card replies a draft remembers. If the user leaves the chat, a send can finish before its reply has a
+ * row, so the draft tracks the last few itself.
+ */
 const REPLIED_MAX = 16;
 
-/** What a card's button sends. */
+/** A reply sent by a button on an app card. */
 export interface CardReply {
   readonly to: Row;
   readonly body: string | Content;
 }
 
-/** A post that has left the field or a card, and has no row yet. */
+/** A post that has been submitted from the message field or an app card, but has no row yet. */
 export interface UnsentPost {
   readonly id: number;
   readonly text: string;
   readonly files: readonly File[];
-  /** If it is present, it is sent, and `text` only describes it. */
+  /** The reply from an app card. If present, its body is sent, and `text` only describes it. */
   readonly reply?: CardReply;
-  /** The rows that its author had seen when she began to write. */
+  /** The rows that the author had seen when they started writing. */
   readonly shown: readonly Row[];
-  /** For a restored text, the last post that counts as shown. Later rows in `shown` are ignored. */
+  /** For a restored draft, the last post that counts as seen by the author. Later rows in `shown` are ignored. */
   readonly reachedUpTo?: Anchor | undefined;
   readonly state:
     | { readonly kind: "sending" /** From 0 to 1, once an upload has begun. */; readonly uploaded?: number }
     | { readonly kind: "failed"; readonly error: unknown };
 }
 
-/** `shown` is missing until the person has begun to write in a conversation that has loaded. */
+/**
+ * The contents of the message field. `shown` is `undefined` until the user starts writing in a conversation that has
+ * loaded.
+ */
 type Field = Pick<UnsentPost, "text" | "files" | "reachedUpTo"> & { readonly shown: readonly Row[] | undefined };
 
 const EMPTY: Field = { text: "", files: [], shown: undefined };
 
 const isBlank = ({ text, files }: Field): boolean => text.trim() === "" && files.length === 0;
 
-/** The last certified post that had reached the author of a text. */
+/** Returns the last certified post that had reached the author when they started writing. */
 const anchorOf = ({ shown = [], reachedUpTo }: Field): Anchor => reachedUpTo ?? lastSettledOf(shown);
 
-/** Whether the user started to write the text in `field` when fewer posts had arrived than for `post`. */
+/** Returns whether the user had received fewer posts when starting the text in `field` than when starting `post`. */
 function isOlder(field: Field, post: UnsentPost): boolean {
   if (isBlank(field) || (field.shown ?? field.reachedUpTo) === undefined) return false;
   const distance = anchorOf(post).position - anchorOf(field).position;
   return distance === 0 ? (field.shown?.length ?? 0) < post.shown.length : distance > 0;
 }
 
-/** What a person has written in one conversation, until it is stored. Each change returns a new draft. */
+/**
+ * Everything that the user has written in one conversation and that is not yet stored as a post. It is immutable: each
+ * change returns a new draft.
+ */
 export class Draft {
   readonly unsent: readonly UnsentPost[];
   readonly #field: Field;
   readonly #nextId: number;
-  /** The hashes of the last posts to which a reply was stored. */
+  /** The hashes of the posts whose card replies were stored most recently. */
   readonly #replied: readonly string[];
 
   constructor(field = EMPTY, unsent: readonly UnsentPost[] = [], nextId = 0, replied: readonly string[] = []) {
@@ -80,7 +90,7 @@ export class Draft {
     return this.#field.files;
   }
 
-  /** Whether there is nothing to lose. */
+  /** Whether the message field is blank and there are no unsent posts. */
   get isEmpty(): boolean {
     return isBlank(this.#field) && this.unsent.length === 0;
   }
@@ -89,7 +99,9 @@ export class Draft {
     return this.unsent.some(({ state }) => state.kind === "failed");
   }
 
-  /** What to keep of the field across a reload, or `undefined` if it has no text. Files are not kept. */
+  /**
+   * The part of the field to persist across a reload, or `undefined` if the field has no text. Files are not persisted.
+   */
   get saved(): SavedDraft | undefined {
     return this.text.trim() === "" ? undefined : { text: this.text, reachedUpTo: anchorOf(this.#field) };
   }
@@ -104,19 +116,24 @@ export class Draft {
     return !isBlank(this.#field) && !this.isTooLong;
   }
 
-  /** `seen` counts only for the first edit: a post that arrives an instant before the Enter key is not what "yes" answers. */
+  /**
+   * Returns a draft with the field's text or files changed. The rows in `seen` are recorded only on the first edit,
+   * because a "yes" does not answer a post that arrives an instant before Enter is pressed.
+   */
   edit(change: Partial<Pick<Field, "text" | "files">>, seen: readonly Row[] | undefined): Draft {
     const field = isBlank(this.#field) ? { ...EMPTY, text: this.text } : this.#field;
     return new Draft({ ...field, ...change, shown: field.shown ?? seen }, this.unsent, this.#nextId, this.#replied);
   }
 
-  /** Replaces the field's text with what an earlier visit or another tab has saved. Attached files stay. */
+  /**
+   * Replaces the field's text with a draft saved during an earlier visit or by another tab. Attached files are kept.
+   */
   restore(saved: SavedDraft | undefined): Draft {
     const field = this.files.length > 0 ? this.#field : EMPTY;
     return new Draft({ ...field, text: "", ...saved }, this.unsent, this.#nextId, this.#replied);
   }
 
-  /** Empties the field, and returns the post to send. A second call finds nothing to send. */
+  /** Clears the field and returns the post to send, or `undefined` if nothing can be sent, as on a repeated call. */
   submit(seen: readonly Row[]): { draft: Draft; post: UnsentPost } | undefined {
     if (!this.canSubmit) return undefined;
     const text = this.text.trim() === "" ? "" : this.text;
@@ -125,19 +142,24 @@ export class Draft {
     return { draft: new Draft(EMPTY, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
   }
 
-  /** Whether a card's reply to this row is unsent, or has just been stored. */
+  /** Returns whether an app card's reply to this row is still unsent or was stored recently. */
   hasRepliedTo({ hash }: Row): boolean {
     return this.#replied.includes(hash) || this.unsent.some(({ reply }) => reply?.to.hash === hash);
   }
 
-  /** Returns the post to send for a card, and leaves the field alone. A second call finds nothing to send. */
+  /**
+   * Queues an app card's reply without touching the field, and returns the post to send. Returns `undefined` if the
+   * user has already replied to that post.
+   */
   reply(reply: CardReply, text: string, shown: readonly Row[]): { draft: Draft; post: UnsentPost } | undefined {
     if (this.hasRepliedTo(reply.to)) return undefined;
     const post: UnsentPost = { reply, text, files: [], shown, id: this.#nextId, state: { kind: "sending" } };
     return { draft: new Draft(this.#field, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
   }
 
-  /** Returns the post to send again, unless it is being sent already. */
+  /**
+   * Marks a failed post as sending again and returns it. Returns `undefined` if the post is not in the failed state.
+   */
   retry(id: number): { draft: Draft; post: UnsentPost } | undefined {
     const post = this.#find(id);
     return post?.state.kind === "failed" ? { draft: this.update(id, { kind: "sending" }), post } : undefined;
@@ -148,19 +170,23 @@ export class Draft {
     return new Draft(this.#field, unsent, this.#nextId, this.#replied);
   }
 
-  /** The post is in the store, and has a row from now on. */
+  /** Removes a post from the unsent list once it has been stored. From then on, its row represents it. */
   stored(id: number): Draft {
     const replied = this.#replied.concat(this.#find(id)?.reply?.to.hash ?? []).slice(-REPLIED_MAX);
     return new Draft(this.#field, this.#without(id), this.#nextId, replied);
   }
 
-  /** Moves a failed post back into the field, before what is there. A card's reply is dropped, so that the card takes another. */
+  /**
+   * Moves a failed post back into the field, in front of the current text. An app card's reply is discarded instead, so
+   * that the card accepts a new one.
+   */
   takeBack(id: number): Draft {
     const post = this.#find(id);
     if (post?.state.kind !== "failed") return this;
     if (post.reply) return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
     const text = [post.text, this.text].filter((part) => part !== "").join("\n");
-    // The joined text must not claim a post that one of its parts was written without.
+    // Use the older context, so that the merged text does not claim to have seen a post that arrived after either half
+    // was started.
     const { shown, reachedUpTo } = isOlder(this.#field, post) ? this.#field : post;
     const field = { text, files: [...post.files, ...this.files], shown, reachedUpTo };
     return new Draft(field, this.#without(id), this.#nextId, this.#replied);

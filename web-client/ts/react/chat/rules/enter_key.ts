@@ -1,6 +1,6 @@
 /**
- * A certified post is final, and a keyboard on a screen has no Shift+Enter. So there Enter makes a new line, and only the button sends.
- * Does no I/O.
+ * Decides whether Enter sends the draft. A certified post is final, and on-screen keyboards have no Shift+Enter, so on
+ * those Enter inserts a line break and only the button sends. Does no I/O.
  */
 
 /** The `keyCode` of a key that an input method has handled (UI Events, "Legacy key models"). */
@@ -8,7 +8,9 @@ const INPUT_METHOD_KEY_CODE = 229;
 
 type Key = Pick<KeyboardEvent, "key" | "keyCode" | "isComposing" | "shiftKey" | "ctrlKey" | "metaKey">;
 
-/** Whether a key sends the draft. Ctrl+Enter and ⌘+Enter always do, for a tablet with a real keyboard. */
+/**
+ * Returns whether a key press sends the draft. Ctrl+Enter and ⌘+Enter always do, for tablets with a hardware keyboard.
+ */
 export function isSendKey(key: Key, { isTouch }: { readonly isTouch: boolean }): boolean {
   // Safari ends a composition before the `keydown` of the Enter that ended it, so `isComposing` alone misses that key.
   if (key.key !== "Enter" || key.isComposing || key.keyCode === INPUT_METHOD_KEY_CODE) return false;

@@ -1,4 +1,4 @@
-// The word that a line of the list has in place of its time.
+// Tests the status label that an item in the conversation list shows instead of its time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

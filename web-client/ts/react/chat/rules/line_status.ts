@@ -1,7 +1,10 @@
-/** A line of the list has room for one word in place of its time. This file chooses it. Does no I/O. */
+/**
+ * Chooses the status label that an item in the conversation list shows instead of its time. There is space for only
+ * one. Does no I/O.
+ */
 import type { ConversationSummary } from "../../../conversations/rules/types.js";
 
-/** Each is also the key of its words. */
+/** The status of an item in the conversation list. Each value is also the key of its label in `ChatWords`. */
 type LineStatus = "hasUnsent" | "isEnded" | "earlierDevice" | "isNeedingYou" | "isInvitation";
 
 interface LineFacts {

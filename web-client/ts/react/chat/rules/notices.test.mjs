@@ -1,4 +1,4 @@
-// What a chat says in each state of its view and its connection, and whether the person can write.
+// Tests which banners a chat shows in each state of its view and connection, and whether the user can write.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -64,7 +64,7 @@ test("the chat asks her to come back for a post, unless that cannot help", () =>
   ]);
 });
 
-/** Returns all that Eve's chat says about the wait of `rows`: first its notices, and then each row. */
+/** Returns everything that Eve's chat shows about why `rows` are waiting: first the banners, then each row's status. */
 function saidOfWait(rows, { members = AWAITED.members, ...more } = {}) {
   const own = "agent:eve";
   const postsNeedingYou = rows.filter(({ author, needsAuthor }) => author === own && needsAuthor).length;

@@ -1,6 +1,6 @@
 /**
- * A conversation can be offline, blocked, ended or on another device, and a person must learn which. This file decides what a chat says
- * above its message field, and whether she can write. Does no I/O.
+ * Decides which banners (`Notice`s) a chat shows above its message field, and whether the user can write. A
+ * conversation can be offline, blocked, ended or on another device, and the user needs to know which. Does no I/O.
  */
 import { hasCode } from "../../../rules/errors.js";
 import type { EndpointState } from "../../../rules/events.js";
@@ -11,13 +11,13 @@ import { isStopped } from "../../../conversations/rules/needs_author.js";
 import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
 import { areSameParties, type NoticedWait, stepOf } from "./outcome.js";
 
-/** What the endpoint reports about a conversation, besides its view. */
+/** Conditions affecting a conversation that come from the endpoint's state rather than from the conversation's view. */
 export interface Warnings {
-  /** The members whose name has shown a second key. */
+  /** The members whose name has been seen with a second, different key. */
   readonly changedKeys: readonly AgentAddress[];
-  /** The members that have no room for further posts. */
+  /** The members that have no storage quota left for further posts. */
   readonly fullMembers: readonly AgentAddress[];
-  /** Whether the conversation recovers, and accepts no posts meanwhile. */
+  /** Whether the conversation is in recovery, during which it accepts no posts. */
   readonly isPaused: boolean;
   readonly isReadOnly: boolean;
 }
@@ -42,15 +42,21 @@ export interface ChatFacts {
     readonly error: Error | undefined;
   };
   readonly isEndedByApp: boolean;
-  /** Whether the chat is still loading the older pages that have unread posts. */
+  /** Whether the chat is still loading older pages that contain unread posts. */
   readonly isLoadingUnread: boolean;
-  /** How many posts need this device online again. It is 0 until one of its posts is overdue. */
+  /**
+   * The number of the user's posts that cannot be certified unless this device is online again. It is 0 until one of
+   * this device's posts is overdue.
+   */
   readonly postsNeedingYou: number;
-  /** Is set if she has passed unread rows without seeing them. */
+  /** Set if the user has skipped past unread rows without seeing them. */
   readonly missed: { readonly canDismiss: boolean } | undefined;
 }
 
-/** Each `kind` but `error` is also the key of the notice's words. */
+/**
+ * A banner shown above the message field. Each `kind` except `error` is also the key of the banner's text in
+ * `ChatWords`.
+ */
 export type Notice =
   | { readonly kind: "error"; readonly error: Error; readonly canRetry: boolean }
   | {
@@ -79,7 +85,10 @@ export type Notice =
       readonly members: readonly Party[];
       readonly since: number | undefined;
       readonly enough: number | undefined;
-      /** The number of the user's posts that need this device again. No separate `comeBack` notice is shown. */
+      /**
+       * The number of the user's posts that need this device to be online again. This replaces a separate `comeBack`
+       * banner.
+       */
       readonly posts: number;
     }
   | { readonly kind: "comeBack"; readonly posts: number }
@@ -88,12 +97,12 @@ export type Notice =
       readonly members: readonly Party[];
     };
 
-/** The notice of a state that waiting does not change. */
+/** Returns the banner for a permanent state, such as an ended conversation, or `undefined` if none applies. */
 function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
   if (connection.status === "retired") return { kind: "retired" };
   if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "elsewhere" };
   if (hasCode(view.error, "foreign-group")) return { kind: "foreign" };
-  // The error's message quotes the address, which anybody can put into a link.
+  // Use a fixed text, because the error's message quotes the address, which anyone can put in a link.
   if (hasCode(view.error, "invalid-address")) return { kind: "invalidAddress" };
   if (isEndedByApp) return { kind: "ended" };
   if (view.isEnded)
@@ -102,23 +111,31 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
 }
 
 /**
- * No post can pass one that a retired device has proposed and not signed. The message field stays all the same: the others still read a
- * post, and a witness dates it. Otherwise a member could keep her from cancelling a deal, by signing out.
+ * Returns the banner for a conversation that is stuck behind a post that a retired device proposed but never signed.
+ * The message field stays available, because the others can still read new posts and a witness can date them. Otherwise
+ * a member could stop the user from cancelling a deal by signing out.
  *
- * `isStopped` would be too early for this notice, because her signature may still be on its way. `isAwaited` has a grace period.
+ * This uses `isAwaited`, which has a grace period. `isStopped` would trigger too early, because the retired device's
+ * signature may still be in flight.
  */
 function stopNotice({ members }: ConversationSnapshot): Notice | undefined {
   const retired = partiesOf(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
   return retired.length > 0 ? { kind: "stopped", members: retired } : undefined;
 }
 
-/** Whether waiting will get no post certified here. No row may then speak of a wait. */
+/**
+ * Returns whether no post can be certified here, however long the user waits. In that case, no row may be shown as
+ * waiting.
+ */
 export function isFinal(facts: ChatFacts): boolean {
   const { rows, members, isBlocked } = facts.view;
   return finalNotice(facts) !== undefined || isBlocked || isStopped(rows, members);
 }
 
-/** How many of the awaited members the proposed post needs, if it does not need them all. */
+/**
+ * Returns how many of the awaited members the proposed post still needs, or `undefined` unless it needs only some of
+ * them.
+ */
 function enoughOf({ rows }: ConversationSnapshot, awaited: number): number | undefined {
   const post = rows.find(({ author, progress }) => progress?.signedBy.includes(author))?.progress;
   if (post === undefined) return undefined;
@@ -127,7 +144,10 @@ function enoughOf({ rows }: ConversationSnapshot, awaited: number): number | und
   return missing > 0 && missing < awaited ? missing : undefined;
 }
 
-/** How many posts the user is asked to come back for. While the server is out of reach, another notice says so. */
+/**
+ * Returns the number of posts for which the user is asked to bring this device online again. It is 0 while the server
+ * is unreachable, because another banner covers that case.
+ */
 function postsToComeBackFor(facts: ChatFacts): number {
   const { status } = facts.connection;
   const isExplained = status !== "online" && status !== "connecting";
@@ -137,7 +157,10 @@ function postsToComeBackFor(facts: ChatFacts): number {
 const awaitedOf = ({ members }: ConversationSnapshot): Party[] =>
   partiesOf(members.filter(({ isAwaited }) => isAwaited));
 
-/** Why posts are not certified now. Each reason explains those after it, so one is enough. */
+/**
+ * Returns the banner that explains why posts are not being certified right now. Each cause accounts for those checked
+ * after it, so only the first is reported.
+ */
 function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefined {
   const { status } = connection;
   if (status === "opening" || status === "offline") return { kind: status };
@@ -149,7 +172,10 @@ function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefin
   return warnings.isPaused ? { kind: "paused" } : undefined;
 }
 
-/** Follows the notice of a wait. A device that she has not accepted may be a thief's, so no conversation is offered there before that. */
+/**
+ * Returns the banners about awaited members who have moved to another device, shown after the `awaited` banner. A new
+ * conversation is offered only once the user has accepted the new device, because it may belong to a thief.
+ */
 function moveNotices({ members, invitation }: ConversationSnapshot): Notice[] {
   const devices = members.flatMap(({ movedTo }) => movedTo ?? []);
   if (devices.length === 0 || invitation !== undefined) return [];
@@ -158,7 +184,10 @@ function moveNotices({ members, invitation }: ConversationSnapshot): Notice[] {
   return [{ kind: "moved", members: [...new Set(devices.map(({ user }) => user))] }];
 }
 
-/** Adds what the user can do to the `cause` of a wait. A wait for members and the request to come back are a single notice. */
+/**
+ * Returns the banner for the `cause` of a wait, together with advice on what the user can do. `awaited` and `comeBack`
+ * are merged into a single banner.
+ */
 function withAdvice(cause: Notice | undefined, facts: ChatFacts): Notice[] {
   const posts = postsToComeBackFor(facts);
   if (cause?.kind === "awaited") {
@@ -170,14 +199,16 @@ function withAdvice(cause: Notice | undefined, facts: ChatFacts): Notice[] {
   return posts > 0 ? [...causes, { kind: "comeBack", posts }] : causes;
 }
 
-/** What the person herself must decide. */
+/**
+ * Returns the banners that ask the user for a decision: to unblock, to accept an invitation or to allow more storage.
+ */
 function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
   if (isBlocked) return [{ kind: "blocked" }];
   if (invitation !== undefined) return [{ kind: "invitation", from: invitation.from, preview: invitation.preview }];
   return isFull ? [{ kind: "full" }] : [];
 }
 
-/** Why her next post would get a mark. She must learn that before she writes. */
+/** Returns the banners warning that the user's next post would get a mark. The user must learn this before writing. */
 function markWarnings(facts: ChatFacts): Notice[] {
   if (writingOf(facts) !== "open") return [];
   const { changedRows, gap } = facts.view;
@@ -187,7 +218,7 @@ function markWarnings(facts: ChatFacts): Notice[] {
   return gap === undefined ? missed : [{ kind: "belowGap" }, ...missed];
 }
 
-/** Returns the notices of a chat, the most urgent first. */
+/** Returns the banners to show in a chat, most urgent first. */
 export function noticesOf(facts: ChatFacts): Notice[] {
   const { view, warnings, connection } = facts;
   const notices: Notice[] = [];
@@ -198,16 +229,16 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   );
   if (error !== undefined) notices.push({ kind: "error", error, canRetry: connection.status === "failed" });
   if (view.hasNewer) notices.push({ kind: "newer" });
-  // These hide posts, so they matter also after the end.
+  // Unaccepted devices have their posts hidden, so report them even after the conversation has ended.
   for (const member of view.members)
     if (member.device === "unaccepted")
       notices.push({ kind: "newDevice", from: partyOfMember(member), device: member.agent });
 
   const final = finalNotice(facts);
-  // A block holds for the user's other conversations too, so it can be ended after this one has.
+  // A block also applies to the user's other conversations, so it can be lifted even after this one has ended.
   const canUnblock = view.isBlocked && !warnings.isReadOnly && connection.status !== "retired";
   if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
-  // The message field stays, because a send asks the Registry again.
+  // The message field stays available, because each send queries the Registry again.
   if (view.unregistered.length > 0) notices.push({ kind: "unregistered", members: view.unregistered });
   const asked = questions(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
@@ -215,7 +246,7 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   return [...notices, ...markWarnings(facts), ...asked, ...withAdvice(cause, facts)];
 }
 
-/** Returns what these notices say about the wait, so that no row repeats it. */
+/** Returns what the banners already say about pending posts, so that the rows do not repeat it. */
 export function noticedWaitOf(notices: readonly Notice[], view: ConversationSnapshot): NoticedWait {
   return {
     namesAwaited: notices.some(
@@ -225,7 +256,10 @@ export function noticedWaitOf(notices: readonly Notice[], view: ConversationSnap
   };
 }
 
-/** Whether the header offers to block the other of two people. An invitation has a button of its own. */
+/**
+ * Returns whether the header shows a button to block the other user in a two-person conversation. An invitation has its
+ * own block button.
+ */
 export function offersBlock(facts: ChatFacts): boolean {
   const { members, isBlocked, invitation } = facts.view;
   const areTwoPeople = members.length === 2 && members.every(({ user }) => user !== undefined);
@@ -233,9 +267,12 @@ export function offersBlock(facts: ChatFacts): boolean {
 }
 
 /**
- * - `open`: the person can write and send.
- * - `early`: she can write, but not send yet. A reload would lose her post, or it would be marked for rows that still load.
- * - `closed`: no post can be sent, or it would follow rows that she has not seen.
+ * Whether the user can write and send in a chat.
+ *
+ * - `open`: the user can write and send.
+ * - `early`: the user can write but not yet send, because a reload would lose the post, or it would get a mark for rows
+ *   that are still loading.
+ * - `closed`: no post can be sent, or it would follow rows that the user has not seen.
  */
 export type Writing = "open" | "early" | "closed";
 

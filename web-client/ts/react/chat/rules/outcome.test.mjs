@@ -1,4 +1,5 @@
-// What a post says while it is not certified. `tests/agents/needs_author.test.mjs` compares the rule with real engines.
+// Tests the status shown for an uncertified post. `tests/agents/needs_author.test.mjs` checks the rule against real
+// engines.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +9,7 @@ import { outcomeOf, overdueInMs } from "./outcome.ts";
 
 const agents = (letters) => Array.from(letters, (letter) => `agent:${letter}`);
 
-/** What `reader` is told about a post of `a`. Each letter is a member. */
+/** Returns the status that `reader` sees for a post by member `a`. Each letter stands for one member. */
 function said(stage, { group = "abcd", signed = "", stored = "", retired = "", reader = "a", ...more } = {}) {
   const { isOverdue = true, isFinal = false, arrival = 1 } = more;
   const [own] = agents(reader);

@@ -1,35 +1,52 @@
-/** A count of signatures tells a person neither whom to ask, nor whether she may leave. This file decides what a post says instead. Does no I/O. */
+/**
+ * Decides which status to show below a post. A bare signature count would tell the user neither whom the post is
+ * waiting for nor whether it is safe to leave. Does no I/O.
+ */
 import type { PostEvent } from "../../../rules/events.js";
 import type { AgentAddress, Party } from "../../../rules/types.js";
 import { partiesOf } from "../../../conversations/rules/membership.js";
 import type { ConversationMember, Row } from "../../../conversations/rules/types.js";
 
-/** Most posts are certified within this time, and a person who has pressed Send is still looking. */
+/**
+ * The time after which an uncertified post counts as overdue. Most posts are certified sooner, and a user who has
+ * pressed Send is still watching.
+ */
 const OVERDUE_MS = 1_500;
 
-/** How long until a post from the time `since` is *overdue*: the chat then says what it waits for. A wrong clock cannot delay that. */
+/**
+ * Returns the time until a post sent at `since` becomes *overdue*, at which point the chat shows what it is waiting
+ * for. A `since` in the future counts as now, so a wrong clock cannot extend the delay.
+ */
 export const overdueInMs = (now: number, since = now): number => Math.max(Math.min(since, now) + OVERDUE_MS - now, 0);
 
-/** How far a post has come. Each `kind` is also the key of its words. */
+/**
+ * A post's progress towards certification, as shown to the user. Each `kind` is also the key of its text in
+ * `ChatWords`.
+ */
 export type Outcome =
   | { readonly kind: "sending" | "notLeft" | "sent" | "needsYou" | "certified" | "failed" }
   | { readonly kind: "waitsFor" | "waitsThenNeedsYou" | "queued"; readonly members: readonly Party[] };
 
-/** What the chat's notices already say about the wait. A row says only the rest, so that each wait is announced once. */
+/**
+ * What the chat's banners already say about pending posts. Rows omit this information, so that each wait is reported
+ * only once.
+ */
 export interface NoticedWait {
-  /** Whether a notice names the members that have `isAwaited`. */
+  /** Whether a banner names the members that have `isAwaited` set. */
   readonly namesAwaited: boolean;
-  /** Whether a notice says which of the user's posts need this device online again. */
+  /** Whether a banner says which of the user's posts need this device to be online again. */
   readonly asksToComeBack: boolean;
 }
 
-/** What a post needs to know of its chat. */
+/** The state of the chat that is needed to compute a post's `Outcome`. */
 export interface OutcomeFacts {
   readonly own: AgentAddress | undefined;
   readonly members: readonly ConversationMember[];
-  /** Whether the chat is in a state that waiting does not change. */
+  /** Whether no post can be certified in this chat, however long the user waits. */
   readonly isFinal: boolean;
-  /** Whether it must wait until another, proposed post is certified. Its author may well be online. */
+  /**
+   * Whether the post must wait until another, already proposed post is certified. Its own author may well be online.
+   */
   readonly isQueued?: boolean;
   readonly noticed?: NoticedWait;
 }
@@ -37,14 +54,20 @@ export interface OutcomeFacts {
 export const isProposed = ({ progress }: Row): boolean =>
   progress?.stage === "proposed" || progress?.stage === "stored";
 
-/** The members that have taken a proposed post's current step, and how many must. */
+/**
+ * Returns the members that have completed a proposed post's current step (signing or storing), and how many are
+ * required.
+ */
 export function stepOf(post: PostEvent): { readonly done: readonly AgentAddress[]; readonly needed: number } {
   return post.stage === "stored"
     ? { done: post.storedBy, needed: post.votesNeeded }
     : { done: post.signedBy, needed: post.signaturesNeeded };
 }
 
-/** Until the author's signature is published, the others can do nothing for a post. */
+/**
+ * Returns the other members that a post is waiting for. Until the author's signature is published, the others can do
+ * nothing, so only the author counts.
+ */
 function awaitedBy(post: PostEvent, { own, members }: OutcomeFacts): Party[] {
   const isSigned = post.signedBy.includes(post.author) && !post.isSigning;
   const isMissing = (agent: AgentAddress): boolean =>
@@ -55,7 +78,10 @@ function awaitedBy(post: PostEvent, { own, members }: OutcomeFacts): Party[] {
 export const areSameParties = (some: readonly Party[], others: readonly Party[]): boolean =>
   some.length === others.length && some.every((party) => others.includes(party));
 
-/** Whether a notice names exactly these members. In a group, a post can wait for others than the conversation does. */
+/**
+ * Returns whether a banner already names exactly these members. In a group, a post can be waiting for different members
+ * than the conversation as a whole.
+ */
 function areNoticed(parties: readonly Party[], { members, noticed }: OutcomeFacts): boolean {
   if (!noticed?.namesAwaited) return false;
   return areSameParties(parties, partiesOf(members.filter(({ isAwaited }) => isAwaited)));
@@ -68,12 +94,14 @@ export function outcomeOf(row: Row, facts: OutcomeFacts, isOverdue: boolean): Ou
   if (status === "waiting") return { kind: isOverdue ? "notLeft" : "sending" };
   if (facts.isFinal) return { kind: "sent" };
   const isOwn = row.author === facts.own;
-  // "Sent" would tell her that she may leave.
+  // For the user's own post, "Sent" would suggest that it is safe to leave.
   if (!isOverdue) return { kind: isOwn ? "sending" : "sent" };
-  // A post of a preview has no time yet. The others may have certified it long ago.
+  // A previewed post (shown ahead of the backlog after time offline) has no time yet. The others may have certified it
+  // long ago.
   if (!isOwn && progress.stage === "sent" && row.receivedAt === undefined) return { kind: "sent" };
   const members = awaitedBy(progress, facts);
-  // This keeps the names even if a notice has them. Without them, it would suggest that staying online is enough.
+  // Include the names even if a banner shows them. Without them, the status would suggest that staying online is
+  // enough.
   if (isOwn && row.needsAuthor && !facts.noticed?.asksToComeBack)
     return members.length > 0 ? { kind: "waitsThenNeedsYou", members } : { kind: "needsYou" };
   if (members.length === 0 || areNoticed(members, facts)) return { kind: "sent" };

@@ -1,4 +1,4 @@
-// Which files the chat downloads without a click, and when it redraws a picture.
+// Tests which files the chat downloads without a click, and when it redraws a picture.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { autoDownloads, needsRedraw } from "./pictures.ts";
 
 const BEN = { agent: "agent:ben", standing: "known" };
 
-/** By default, Ben is known and has sent a small picture. */
+/** Returns whether a file is downloaded automatically. By default, it is a small picture from Ben, a known contact. */
 function isDownloaded({ file, row, view, contacts = [BEN] }) {
   const part = { kind: "file", file: { name: "a", type: "image/png", size: 100, ...file } };
   const rows = [{ author: BEN.agent, mine: false, isRetired: false, parts: [part], ...row }];

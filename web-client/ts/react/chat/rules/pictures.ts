@@ -1,13 +1,17 @@
 /**
- * A picture costs its reader a download, and gives its bytes to her browser's decoder. A stranger must not be able to cause either. This
- * file decides which files a chat downloads without being asked, and when it draws one again. Does no I/O.
+ * Decides which pictures a chat downloads automatically, and when it redraws one. Showing a picture costs the reader a
+ * download and feeds its bytes to the browser's decoder, and a stranger must not be able to trigger either. Does no
+ * I/O.
  */
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import { PICTURE_MAX } from "../../../rules/content/picture.js";
 import type { FilePart } from "../../../rules/content/read.js";
 import type { AgentAddress, Contact } from "../../../rules/types.js";
 
-/** Whether a file is worth downloading as a picture. That is its author's word, and only its bytes decide whether it is shown. */
+/**
+ * Returns whether a file's name, type and size suggest a picture that is worth downloading. These are only the author's
+ * claims, so the bytes decide whether it is shown.
+ */
 export function claimsPicture({ name, type, size }: Pick<FilePart, "name" | "type" | "size">): boolean {
   const isLabelled = /^image\/(?:gif|jpeg|png|webp)$/.test(type) || /\.(?:gif|jpe?g|png|webp)$/i.test(name);
   return isLabelled && size <= PICTURE_MAX.bytes;
@@ -19,7 +23,10 @@ export const claimedPictures = ({ parts }: Row): FilePart[] =>
 export const knownAgents = (contacts: readonly Contact[]): Set<AgentAddress> =>
   new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
 
-/** Each author counts alone, because a known member can bring a stranger into a group. Until the contacts are read, pass none. */
+/**
+ * Returns the pictures that may be downloaded without a click. Each author is judged individually, because a known
+ * member can bring a stranger into a group. Pass an empty `contacts` until they have loaded.
+ */
 export function autoDownloads(
   { rows, invitation, isBlocked }: Pick<ConversationSnapshot, "rows" | "invitation" | "isBlocked">,
   contacts: readonly Contact[],
@@ -39,7 +46,7 @@ export interface Pixels {
   readonly height: number;
 }
 
-/** Whether the browser can show `canvas` in `room` without skipping any of its pixels. */
+/** Returns whether `canvas` fits in the available space `room` without the browser skipping any of its pixels. */
 export function fitsIn(canvas: Pixels, room: Pixels): boolean {
   return canvas.width <= Math.round(room.width) && canvas.height <= Math.round(room.height);
 }
@@ -48,9 +55,12 @@ function reachesEdge(canvas: Pixels, room: Pixels): boolean {
   return canvas.width >= Math.floor(room.width) || canvas.height >= Math.floor(room.height);
 }
 
-/** Whether a canvas that was drawn for the room `drawnFor` would get another size in `room`. */
+/**
+ * Returns whether a canvas that was drawn for the available space `drawnFor` would have a different size if drawn for
+ * `room`.
+ */
 export function needsRedraw(canvas: Pixels, drawnFor: Pixels, room: Pixels): boolean {
   if (!fitsIn(canvas, room)) return true;
-  // A canvas that did not fill its room already has all the pixels that it can get.
+  // A canvas that did not fill its space is already at its maximum resolution.
   return reachesEdge(canvas, drawnFor) && !reachesEdge(canvas, room);
 }

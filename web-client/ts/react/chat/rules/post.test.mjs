@@ -1,4 +1,4 @@
-// What a chat says about one post besides its text.
+// Tests the metadata that a chat shows for a post.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

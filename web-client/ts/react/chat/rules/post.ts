@@ -1,12 +1,17 @@
-/** What a chat says about one post besides its text: how far it is signed, and which time to believe. Does no I/O. */
+/**
+ * Computes the metadata that a chat shows for a post: its signing progress, and which of its timestamps to trust. Does
+ * no I/O.
+ */
 import type { AgentAddress } from "../../../rules/types.js";
 import { signersNeeded } from "../../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 
-/** An author's date that is this close to the backend's time says nothing more. */
+/**
+ * The largest difference between the author's claimed time and the backend's time at which only the backend's is shown.
+ */
 const SAME_TIME_MS_MAX = 300_000;
 
-/** Whether the conversation has a certified post. */
+/** Returns whether the conversation has at least one certified post. */
 export const hasHistory = ({ rows, hasOlder }: ConversationSnapshot): boolean =>
   hasOlder || rows.some(({ status }) => status === "certified");
 
@@ -24,7 +29,10 @@ export function signersOf({ entry, progress }: Pick<Row, "entry" | "progress">):
   };
 }
 
-/** How many members must sign a post. That depends on its position, which is not known until it is proposed. */
+/**
+ * Returns how many members must sign a post. That depends on its position, so the result is `undefined` until the post
+ * is proposed.
+ */
 export function quorumOf({ entry, progress }: Row, members: number): number | undefined {
   if (entry !== undefined) return signersNeeded(members, entry.position === 0);
   return progress?.signedBy.length ? progress.signaturesNeeded : undefined;
@@ -32,9 +40,12 @@ export function quorumOf({ entry, progress }: Row, members: number): number | un
 
 /** A post's times, in milliseconds since the epoch. */
 export interface Times {
-  /** The backend's time, or this device's for its own post. */
+  /**
+   * The time at which the backend received the post or, for the user's own post, the time by the sending device's
+   * clock.
+   */
   readonly time: number | undefined;
-  /** A date that is only the author's word. */
+  /** The unverified time claimed by the author, if it differs noticeably from `time` or `time` is unknown. */
   readonly claimed: number | undefined;
 }
 

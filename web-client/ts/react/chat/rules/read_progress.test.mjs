@@ -1,4 +1,4 @@
-// Which rows a person has seen, which her post names, and where the line "New" stands.
+// Tests which rows the user has seen, which rows a new post lists as seen, and where the "New" divider is placed.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ const own = (key, status) => row(key, { mine: true, isUnread: false, status });
 const ROWS = [row("a", { isUnread: false }), row("b"), row("c"), row("d")];
 const keysOf = (rows) => rows.map(({ key }) => key).join("");
 
-/** The browser reports each unseen row, and those with these hashes are on the screen. */
+/** Simulates the browser reporting on each unseen row, with only the rows in `hashes` on screen. */
 function look(progress, rows, hashes) {
   const sightings = progress.unseenOf(rows).map(({ hash }) => ({ hash, isOnScreen: hashes.includes(hash) }));
   return progress.see(rows, sightings);

@@ -1,26 +1,34 @@
 /**
- * A post says which rows had reached its author, and a jump to the end can pass a correction. So an unread row stays
- * *unseen* until some part of it has been on the screen. This file tracks that, decides which rows a new post may name,
- * and places the line "New". Does no I/O.
+ * Tracks which rows the user has seen, decides which rows a new post may list as seen, and places the "New" divider. A
+ * post records which rows had reached its author, and jumping to the end can skip a correction, so an unread row stays
+ * *unseen* until some part of it has been on screen. Does no I/O.
  */
 import type { Row } from "../../../conversations/rules/types.js";
 
-/** Whether any part of the post with this hash is on the screen. */
+/** A report of whether any part of the post with this hash is on screen. */
 export interface Sighting {
   readonly hash: string;
   readonly isOnScreen: boolean;
 }
 
 /**
- * - `away`: the chat is not on the screen.
- * - `returning`: it is, and has had no unread row since.
- * - `reading`: it has had one, or she has written. The line "New" no longer moves.
+ * The stage of the user's visit to a chat.
+ *
+ * - `away`: the chat is not on screen.
+ * - `returning`: the chat is on screen again, and has had no unread row since.
+ * - `reading`: the chat has had an unread row, or the user has posted. The "New" divider no longer moves.
  */
 type Phase = "away" | "returning" | "reading";
 
-/** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
+/**
+ * How far the user has read in one conversation. It is immutable: an update returns a new instance, or the same one if
+ * nothing changed.
+ */
 export class ReadProgress {
-  /** Whether a post has ever been on the screen, by its hash. A new post has no entry until the browser has drawn it. */
+  /**
+   * Whether each post has ever been on screen, keyed by hash. A new post has no entry until the browser has rendered
+   * it.
+   */
   readonly #wasOnScreen: ReadonlyMap<string, boolean>;
   readonly #phase: Phase;
   readonly #firstNew: string | undefined;
@@ -35,59 +43,77 @@ export class ReadProgress {
     return this.#phase === "away";
   }
 
-  /** The rows that she has written, or has seen in this chat. */
+  /** Returns the rows that the user has written, or has seen in this chat. */
   seenOf(rows: readonly Row[]): Row[] {
     return rows.filter(({ mine, hash }) => mine || this.#hasSeen(hash));
   }
 
-  /** A row that she has read during an earlier visit, or in another tab, is not among these. */
+  /**
+   * Returns the unread rows that have not been on screen. This excludes rows read during an earlier visit or in another
+   * tab.
+   */
   unseenOf(rows: readonly Row[]): Row[] {
     return rows.filter((row) => this.#isUnseen(row));
   }
 
-  /** The `candidates` that her post may name. They end before the first unseen row, because a named post stands for all above it. */
+  /**
+   * Returns the `candidates` that a new post may list as seen. The list stops before the first unseen row, because
+   * listing a post implies having seen all posts above it.
+   */
   shownOf(rows: readonly Row[], candidates = rows): readonly Row[] {
     const unseen = new Set(this.unseenOf(rows).map(({ hash }) => hash));
     const end = candidates.findIndex(({ hash }) => unseen.has(hash));
     return end === -1 ? candidates : candidates.slice(0, end);
   }
 
-  /** The unseen rows above a seen one: the user has jumped past them, or they were filled in above the screen. */
+  /**
+   * Returns the unseen rows above a seen one. Either the user jumped past them, or they were inserted above the
+   * viewport.
+   */
   missedOf(rows: readonly Row[]): Row[] {
     return this.#offScreenOf(rows.slice(0, this.#countReached(rows)));
   }
 
-  /** How many unseen rows lie below all that she has seen. */
+  /** Returns the number of unseen rows below the last row that the user has seen. */
   countBelow(rows: readonly Row[]): number {
     return this.#offScreenOf(rows.slice(this.#countReached(rows))).length;
   }
 
-  /** The missed rows that she may mark as read without seeing them. A certified post of hers says already that she had not seen them. */
+  /**
+   * Returns the missed rows that the user may mark as read without seeing them. These are the rows above the user's
+   * last certified post, which already records that they were not seen.
+   */
   dismissibleOf(rows: readonly Row[]): Row[] {
     return this.#offScreenOf(
       rows.slice(0, rows.findLastIndex(({ mine, status }) => mine && status === "certified") + 1),
     );
   }
 
-  /** The key of the row at which the chat must stand when she returns. A row that she has jumped past does not pull her back. */
+  /**
+   * Returns the key of the row to scroll to when the user returns to the chat, if any. Rows that the user has already
+   * jumped past are ignored.
+   */
   opensAt(rows: readonly Row[]): string | undefined {
     if (this.#phase === "reading") return undefined;
     const missed = new Set(this.missedOf(rows));
     return this.unseenOf(rows).find((row) => !missed.has(row))?.key;
   }
 
-  /** The index of the first row that has just arrived at the end. A chat that followed past its start would make her miss that. */
+  /**
+   * Returns the index of the first of the rows that have just arrived at the end, if any. Auto-scrolling past the start
+   * of that row would make the user miss it.
+   */
   firstArrivalOf(rows: readonly Row[]): number | undefined {
     const index = rows.findLastIndex(({ isUnread, hash }) => !isUnread || this.#wasOnScreen.has(hash)) + 1;
     return index < rows.length ? index : undefined;
   }
 
-  /** The key of the row below the line "New". */
+  /** Returns the key of the row directly below the "New" divider, if any. */
   firstNewOf(rows: readonly Row[]): string | undefined {
     return this.opensAt(rows) ?? this.#firstNew;
   }
 
-  /** The chat is on the screen, with these rows. */
+  /** Records that the chat is on screen with these `rows`, and which of them are visible according to `sightings`. */
   see(rows: readonly Row[], sightings: readonly Sighting[]): ReadProgress {
     if (sightings.length === 0) return this.isAway ? this.#inPhase("returning") : this;
     const hashes = new Set(rows.map(({ hash }) => hash));
@@ -96,17 +122,17 @@ export class ReadProgress {
     return new ReadProgress(wasOnScreen, "reading", this.firstNewOf(rows));
   }
 
-  /** The chat has left the screen. */
+  /** Records that the chat is no longer on screen. */
   hide(): ReadProgress {
     return this.#inPhase("away");
   }
 
-  /** Older unread rows are being loaded, so the line must move to those. */
+  /** Lets the "New" divider move again, so that it can move up to older unread rows that are being loaded. */
   reopen(): ReadProgress {
     return this.isAway ? this : this.#inPhase("returning");
   }
 
-  /** The person has sent a post, which removes the line. */
+  /** Records that the user has sent a post, which removes the "New" divider. */
   answer(): ReadProgress {
     return new ReadProgress(this.#wasOnScreen, this.isAway ? "away" : "reading");
   }
@@ -123,7 +149,10 @@ export class ReadProgress {
     return this.#wasOnScreen.get(hash) === true;
   }
 
-  /** Leaves out a row that is not drawn yet. Otherwise a warning would flash for each new post. */
+  /**
+   * Returns the unseen rows that the browser has reported as off screen. Rows that are not rendered yet are excluded,
+   * or a warning would flash for each new post.
+   */
   #offScreenOf(rows: readonly Row[]): Row[] {
     return this.unseenOf(rows).filter(({ hash }) => this.#wasOnScreen.has(hash));
   }

@@ -1,12 +1,12 @@
-/** The part of a draft that survives a reload, in the form in which the endpoint's store keeps it. Does no I/O. */
+/** The part of a draft that survives a reload, in the format used in the endpoint's store. Does no I/O. */
 import type { Anchor } from "../../../conversations/rules/shown.js";
 
 export interface SavedDraft {
   /** The text in the message field. It is never blank. */
   readonly text: string;
   /**
-   * The last certified post that had reached the author at the first keystroke. Without it, a restored "Yes" would claim to
-   * answer offers that arrived after it was typed.
+   * The last certified post that had reached the author at the first keystroke. Without it, a restored "Yes" would
+   * claim to answer offers that arrived after it was typed.
    */
   readonly reachedUpTo: Anchor;
 }
@@ -22,6 +22,9 @@ export function parseSavedDraft(value: unknown): SavedDraft | undefined {
 export const isSameDraft = (one: SavedDraft | undefined, other: SavedDraft | undefined): boolean =>
   one?.text === other?.text && one?.reachedUpTo.hash === other?.reachedUpTo.hash;
 
-/** Appends a later text to a saved one. The result claims no more than the saved text did. */
+/**
+ * Appends later text to a saved draft. The result keeps the saved draft's `reachedUpTo`, so it does not claim to have
+ * seen any newer posts.
+ */
 export const joinDrafts = (saved: SavedDraft, later: SavedDraft | undefined): SavedDraft =>
   later === undefined ? saved : { ...saved, text: `${saved.text}\n${later.text}` };

@@ -1,21 +1,27 @@
 /**
- * A page can scale a chat, clip it, hide it or scroll it away, so only the browser knows which posts are on the screen. This class asks an
- * `IntersectionObserver` about each post's bubble, and adds what that ignores: `visibility`, `opacity`,
- * a hidden tab, and an enlarged picture above the chat.
+ * Detects which posts are on screen. A page can scale, clip or hide a chat, or scroll it out of view, so only the
+ * browser can tell. The class watches each post's bubble with an `IntersectionObserver`, and adds the checks that the
+ * observer omits: `visibility`, `opacity`, a hidden tab, and a picture viewer covering the chat.
  */
 import { isViewerOpen } from "../open_viewers.js";
 import type { Sighting } from "../rules/read_progress.js";
 
 /**
- * The visible fraction that counts as being on the screen. It is small enough for one pixel of a very tall post, but not
- * 0, which would also count an element that only touches an edge.
+ * The visible fraction that counts as being on the screen. It is small enough for one pixel of a very tall post, but
+ * not 0, which would also count an element that only touches an edge.
  */
 const THRESHOLD = 0.000_01;
-/** No event says that a parent's `visibility` or `opacity` has changed. */
+/**
+ * How often to check whether an invisible chat has become visible. No event fires when an ancestor's `visibility` or
+ * `opacity` changes.
+ */
 const POLL_MS = 200;
 
 interface ScreenListener {
-  /** The chat is on the screen. Each observed post is reported once, and then whenever it comes or goes. */
+  /**
+   * Called with visibility updates while the chat is on screen. Each observed post is reported once initially, and then
+   * whenever it enters or leaves the viewport.
+   */
   readonly onShown: (sightings: readonly Sighting[]) => void;
   readonly onHidden: () => void;
 }
@@ -27,11 +33,12 @@ const isTransparent = (element: Element | null): boolean =>
 
 function isPainted(element: Element): boolean {
   const { width, height } = element.getBoundingClientRect();
-  // `scale(0)` leaves no area, and all of that intersects.
+  // An element with `scale(0)` has no area, yet the observer reports it as fully intersecting.
   if (width * height === 0 || getComputedStyle(element).visibility !== "visible") return false;
-  // Safari has `checkVisibility` from version 17.4.
+  // Safari supports `checkVisibility` only from version 17.4.
   const isVisible = element.checkVisibility?.({ checkOpacity: true }) ?? !isTransparent(element);
-  // No style is inherited into an iframe. One in a page of another origin cannot be checked.
+  // Styles are not inherited into an iframe, so check the iframe element too. That is impossible if the parent page has
+  // another origin.
   const iframe = element.ownerDocument.defaultView?.frameElement;
   return isVisible && (!iframe || isPainted(iframe));
 }
@@ -41,13 +48,13 @@ export class ScreenObserver {
   readonly #listener: ScreenListener;
   readonly #observer = new IntersectionObserver((entries) => this.#take(entries), { threshold: THRESHOLD });
   readonly #check = (): void => this.#take([]);
-  /** The hash of each observed bubble's post. */
+  /** The post hash for each observed bubble. */
   #hashes: ReadonlyMap<Element, string> = new Map();
-  /** `outside` the window or a clipping parent; inside, but `invisible`; or `shown`. */
+  /** The chat's visibility: `outside` the window or a clipping ancestor, inside but `invisible`, or `shown`. */
   #state: "outside" | "invisible" | "shown" = "outside";
   #poll: ReturnType<typeof setTimeout> | undefined;
 
-  /** `frame` is the element that scrolls. */
+  /** Starts observing `frame`, the chat's scroll container. */
   constructor(frame: HTMLElement, listener: ScreenListener) {
     this.#frame = frame;
     this.#listener = listener;
@@ -55,7 +62,7 @@ export class ScreenObserver {
     frame.ownerDocument.addEventListener("visibilitychange", this.#check);
   }
 
-  /** Observes the drawn posts with these hashes, and no others. */
+  /** Observes exactly those rendered posts whose hashes are in `hashes`. */
   observe(hashes: ReadonlySet<string>): void {
     const next = new Map<Element, string>();
     for (const bubble of hashes.size > 0
@@ -71,7 +78,7 @@ export class ScreenObserver {
   }
 
   stop(): void {
-    // The stub in an app's tests may lack this.
+    // An app's tests may stub the observer without `takeRecords`.
     this.#observer.takeRecords?.();
     this.#observer.disconnect();
     this.#frame.ownerDocument.removeEventListener("visibilitychange", this.#check);
@@ -88,7 +95,8 @@ export class ScreenObserver {
     clearTimeout(this.#poll);
     if (this.#state === "invisible" && !isTabHidden) this.#poll = setTimeout(this.#check, POLL_MS);
     if (this.#state !== "shown") return this.#listener.onHidden();
-    // The entries of a hidden chat were dropped, and an observer repeats none by itself.
+    // Entries were discarded while the chat was hidden, and an observer never repeats them, so observe each bubble
+    // afresh.
     if (before !== "shown")
       for (const bubble of this.#hashes.keys()) {
         this.#observer.unobserve(bubble);

@@ -1,22 +1,27 @@
 /**
- * A person at the end of a chat wants to follow new posts, and one further up must not be moved. This class does both for the element that
- * scrolls. It never scrolls the page around the chat, and measures only in layout pixels, which no `transform` changes.
+ * Manages the timeline's scroll position: it follows new posts when the user is at the end, and holds the position when
+ * the user has scrolled up. It never scrolls the surrounding page, and measures only in layout pixels, which
+ * `transform` does not affect.
  *
- * It does its own scroll anchoring. Safari has none before version 27, and no browser anchors at the very top, where older posts are added.
+ * It implements its own scroll anchoring, because Safari has none before version 27, and no browser anchors at the very
+ * top, where older posts are inserted.
  */
 import { onViewerClosed } from "../open_viewers.js";
 import { INPUT_DELAY_MS } from "../rules/cards.js";
 
-/** A reader this close to the end follows new posts. */
+/** The distance from the bottom within which the timeline follows new posts. */
 const END_PIXELS = 40;
-/** A browser rounds sizes, but not the scroll position. */
+/** The tolerance when comparing scroll positions. Browsers round element sizes, but not the scroll position. */
 const ROUNDING_PIXELS = 1;
-/** Screen readers are told of no post for this long after a whole page was added. */
+/** How long screen reader announcements are suppressed after a whole page of posts has been added. */
 const QUIET_MS = 1_000;
-/** The posts and their outer blocks. To measure an inner one, the browser would have to lay it out. */
+/**
+ * Selects the candidates for the scroll anchor: post bubbles and their outer blocks. Inner blocks are excluded, because
+ * measuring one would force the browser to lay it out.
+ */
 const ANCHORS = ".conclave-bubble, .conclave-bubble > .conclave-block, .conclave-bubble > * > .conclave-block";
 
-/** An element on the screen, with the offset and the size that it had in the content. */
+/** A scroll anchor: a visible element, with its last measured size and offset within the scrolled content. */
 interface Anchor {
   readonly kind: "anchor";
   readonly element: HTMLElement;
@@ -25,13 +30,16 @@ interface Anchor {
   readonly height: number;
 }
 
-/** What stays on the screen when a size changes. A `stop` follows the end until its element is at the upper edge. */
+/**
+ * The position to preserve when a size changes: the end, a scroll anchor, or a `stop`, which follows the end until its
+ * element reaches the top edge.
+ */
 type Place = { readonly kind: "end" } | { readonly kind: "stop"; readonly element: HTMLElement } | Anchor;
 
 export class Scroller {
   readonly #element: HTMLElement;
   #place: Place = { kind: "end" };
-  /** The scroll position that belongs to `#place`. Any other is the person's doing. */
+  /** The scroll position that corresponds to `#place`. Any other position means that the user has scrolled. */
   #last = { top: 0, isAtEnd: true };
   #quietUntil = 0;
   #firstPost: Element | null = null;
@@ -41,14 +49,20 @@ export class Scroller {
     this.#element = element;
   }
 
-  /** Forces no layout, so a render may ask. */
+  /**
+   * Whether the timeline is scrolled to the end. The value is cached and forces no layout, so it is safe to read during
+   * a render.
+   */
   get isAtEnd(): boolean {
     return this.#last.isAtEnd;
   }
 
-  /** Keeps the place whenever the chat or its content has another size. Returns the function that ends this. */
+  /**
+   * Starts preserving the reading position whenever the chat or its content is resized. Returns a function that stops
+   * watching.
+   */
   watch(): (() => void) | undefined {
-    // The DOM of a test runner may have no observers.
+    // A test runner's DOM may not implement `ResizeObserver`.
     if (typeof ResizeObserver === "undefined") return undefined;
     const element = this.#element;
     const onScroll = (): void => this.#takeScroll();
@@ -58,7 +72,7 @@ export class Scroller {
       if (this.#place.kind !== "anchor") this.#markAsMoved();
     });
     for (const box of [element, ...element.children]) sizes.observe(box);
-    // A card may have arrived or moved while it was covered, so its delay starts again when the reader can see it.
+    // An app card may have appeared or moved behind the viewer, so restart its click delay once it is visible again.
     const unsubscribe = onViewerClosed(() => this.#markAsMoved());
     return () => {
       unsubscribe();
@@ -73,36 +87,42 @@ export class Scroller {
     this.#restore();
   }
 
-  /** Follows new posts only while `element` stays on the screen. A reader further up is left there. */
+  /**
+   * Follows new posts only as far as keeps `element` on screen. If the user has scrolled further up, the position does
+   * not change.
+   */
   stopAt(element: HTMLElement): void {
     this.#takeScroll();
     if (this.#place.kind !== "anchor") this.#place = { kind: "stop", element };
     this.#restore();
   }
 
-  /** Ends `stopAt`, and leaves the reader where she is. */
+  /** Cancels `stopAt` without changing the scroll position. */
   clearStop(): void {
     if (this.#place.kind === "stop") this.#place = this.#findPlace();
   }
 
-  /** Takes the keyboard's focus from a button that is about to go. */
+  /** Focuses the scroll container, to take the keyboard focus from a button that is about to disappear. */
   focus(): void {
     this.#element.focus({ preventScroll: true });
   }
 
-  /** Call this after the content or its size has changed. */
+  /** Restores the reading position. Call it after the content or its size has changed. */
   keepPlace(): void {
     const element = this.#element;
     const first = element.querySelector(".conclave-bubble");
     if (first !== null && first !== this.#firstPost) this.#quietUntil = performance.now() + QUIET_MS;
     this.#firstPost = first;
     element.setAttribute("aria-live", performance.now() < this.#quietUntil ? "off" : "polite");
-    // The person may have scrolled, and its event may still be on its way.
+    // The user may have scrolled without the scroll event having fired yet.
     this.#takeScroll();
     this.#restore();
   }
 
-  /** Shows `target`, or its start if it is too tall. `block` means the same as in `scrollIntoView`. */
+  /**
+   * Scrolls `target` into view, or its start if it is too tall to fit. `block` has the same meaning as in
+   * `scrollIntoView`.
+   */
   reveal(target: HTMLElement, block: "nearest" | "start" = "nearest"): void {
     if (!this.#hasLayout) return;
     const { scrollTop, clientHeight } = this.#element;
@@ -116,7 +136,7 @@ export class Scroller {
     return this.#element.querySelectorAll<HTMLElement>(".conclave-post")[index];
   }
 
-  /** Shows the post with this index, and gives it the keyboard's focus. */
+  /** Scrolls to the post at `index` and gives it the keyboard focus. */
   goTo(index: number, block?: "nearest" | "start"): void {
     const post = this.postAt(index);
     if (post === undefined) return;
@@ -124,7 +144,7 @@ export class Scroller {
     this.reveal(post, block);
   }
 
-  /** Under `display: none`, every size and position reads as 0. */
+  /** Whether the scroll container is laid out. Under `display: none`, every size and position reads as 0. */
   get #hasLayout(): boolean {
     return this.#element.clientHeight > 0;
   }
@@ -134,10 +154,11 @@ export class Scroller {
   }
 
   /**
-   * Makes the cards ignore clicks for a moment, so that an author cannot move another button under the reader's pointer. A flood of posts
-   * cannot lock the reader out, because an anchored list does not move.
+   * Makes app cards ignore clicks for a moment, so that an author cannot slide a different button under the user's
+   * pointer. A flood of posts cannot lock the user out, because the list does not move once the user has scrolled up.
    *
-   * The browser restyles everything inside a marked element, so this marks only cards, and skips those of the posts above the screen.
+   * The browser restyles everything inside a marked element, so this marks only the cards, and skips those in posts
+   * above the viewport.
    */
   #markAsMoved(): void {
     const cards = [...this.#element.querySelectorAll(".conclave-card")];
@@ -150,13 +171,16 @@ export class Scroller {
     }, INPUT_DELAY_MS);
   }
 
-  /** Measures the post around `card`, because the card itself may be in a block that the browser has not laid out. */
+  /**
+   * Returns whether the post that contains `card` is entirely above the viewport. It measures the post, because the
+   * card itself may be in a block that the browser has not laid out.
+   */
   #isPostAboveScreen(card: Element): boolean {
     const post = card.closest<HTMLElement>(".conclave-post");
     return post !== null && this.#offsetOf(post) + post.offsetHeight < this.#element.scrollTop;
   }
 
-  /** Chooses another place if the person has scrolled. */
+  /** Updates `#place` if the user has scrolled. */
   #takeScroll(): void {
     if (!this.#hasLayout) return;
     const { scrollTop } = this.#element;
@@ -165,7 +189,7 @@ export class Scroller {
     if (Math.abs(moved) <= ROUNDING_PIXELS) return;
     const place = this.#place;
     this.#scrollTo(scrollTop + (place.kind === "anchor" ? this.#shiftOf(place) : 0));
-    // Only a move upwards ends following. The end also moves away when the list grows.
+    // Only scrolling up stops following, because the distance to the end also increases when the list grows.
     if (place.kind !== "end" || moved < 0) this.#place = this.#findPlace();
   }
 
@@ -174,27 +198,32 @@ export class Scroller {
     const place = this.#place;
     if (place.kind === "anchor") {
       this.#scrollTo(this.#last.top + this.#shiftOf(place));
-      // With another anchor at each step, dragging the window's edge would move her from post to post.
+      // Keep the same scroll anchor. Choosing a new one at each step would make the position drift from post to post
+      // during a window resize.
       this.#place = place.element.isConnected && !this.isAtEnd ? this.#anchorAt(place.element) : this.#findPlace();
     } else this.#scrollTo(place.kind === "stop" ? this.#offsetOf(place.element) : this.#element.scrollHeight);
   }
 
   #scrollTo(top: number): void {
     const element = this.#element;
-    // Even a scroll to the same position would end the momentum of a swipe.
+    // Even scrolling to the current position would stop the momentum of a swipe.
     if (top !== element.scrollTop) element.scrollTo({ top, behavior: "instant" });
     this.#last = { top: element.scrollTop, isAtEnd: this.#topMax - element.scrollTop <= END_PIXELS };
   }
 
-  /** How far an anchor has moved in the content. */
+  /** Returns how far a scroll anchor has moved within the content since it was measured. */
   #shiftOf({ element, offset, width, height }: Anchor): number {
     if (!element.isConnected) return 0;
-    // If she is inside a long text whose lines break anew, the same share of it stays above the edge.
+    // If the top edge cuts through a long text that has been rewrapped, keep the same fraction of the text above the
+    // edge.
     const above = element.offsetWidth === width ? 0 : Math.max(this.#last.top - offset, 0);
     return this.#offsetOf(element) - offset + (above && above * (element.offsetHeight / height - 1));
   }
 
-  /** The anchor is the first element that begins on the screen, or else the one that fills it. A binary search finds it. */
+  /**
+   * Returns the place to preserve for the current scroll position. Unless that is the end, a binary search finds the
+   * scroll anchor: the first element that starts in the viewport, or else the one that fills it.
+   */
   #findPlace(): Place {
     if (this.isAtEnd || !this.#hasLayout) return { kind: "end" };
     const { scrollTop, clientHeight } = this.#element;
@@ -216,7 +245,10 @@ export class Scroller {
     return { kind: "anchor", element, offset: this.#offsetOf(element), width, height };
   }
 
-  /** Sums the offsets along the chain of `offsetParent`s. The scrolling element is positioned, so that chain reaches it. */
+  /**
+   * Returns the offset of `target` within the scrolled content, by summing along its `offsetParent` chain. The scroll
+   * container is positioned, so the chain always reaches it.
+   */
   #offsetOf(target: HTMLElement): number {
     const parent = target.offsetParent as HTMLElement | null;
     return target.offsetTop + (parent === null || parent === this.#element ? 0 : this.#offsetOf(parent));

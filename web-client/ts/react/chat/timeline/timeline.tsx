@@ -1,4 +1,7 @@
-/** The scrolling part of a chat: its posts in their order, the button for older ones, and the lines at a gap and above what is new. */
+/**
+ * The scrolling part of a chat: the posts in order, the button that loads older posts, and the dividers for gaps and
+ * new posts.
+ */
 import { Fragment, type KeyboardEvent, type ReactNode, useMemo } from "react";
 import type { AgentAddress } from "../../../rules/types.js";
 import { partyOfMember } from "../../../conversations/rules/membership.js";
@@ -15,7 +18,7 @@ import type { ReadProgressState } from "./use_read_progress.js";
 interface TimelineProps {
   readonly own: AgentAddress | undefined;
   readonly view: ConversationSnapshot & ConversationActions;
-  /** Whether the chat is in a state that waiting does not change. */
+  /** Whether no post can be certified in this chat, however long the user waits. */
   readonly isFinal: boolean;
   readonly noticed: NoticedWait;
   readonly reading: ReadProgressState;
@@ -35,7 +38,7 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
   }, [view.members, own]);
   const outcomeFacts = useMemo(() => ({ own, members: view.members, isFinal }), [own, view.members, isFinal]);
-  // Separate objects, so that a notice or a proposal does not render every post again.
+  // Uncertified posts get separate objects, so that a new banner or proposal does not re-render every post.
   const { namesAwaited, asksToComeBack } = props.noticed;
   const waitingFacts = useMemo(
     () => ({ ...outcomeFacts, noticed: { namesAwaited, asksToComeBack } }),
@@ -85,7 +88,7 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
     event.preventDefault();
     scroller?.goTo(at + step);
   }
-  // The browser would animate this jump, and each post that flew by would count as seen.
+  // Jump to the end instantly. The browser would animate the scroll, and every post that flew past would count as seen.
   function onEndKey(event: KeyboardEvent): void {
     const isEnd = event.key === "End" || (event.key === "ArrowDown" && event.metaKey);
     const isInField = (event.target as Element).matches("input, select, :read-write");
@@ -93,7 +96,7 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
     event.preventDefault();
     scroller?.follow();
   }
-  // The pressed button may go.
+  // The pressed button may disappear, so move the focus first.
   const andFocus = (act: () => void) => () => (scroller?.focus(), act());
 
   return (

@@ -1,11 +1,14 @@
-/** A quotation leads to its post, which may be on an older page. This hook loads pages until that post has a row, and scrolls to it. */
+/** Scrolls to a quoted post, first loading older pages until that post has a row. */
 import { useEffect, useRef } from "react";
 import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 import type { Scroller } from "./scroller.js";
 
-/** A view quotes only posts that it has read, which limits the pages. */
+/**
+ * Returns a function that scrolls to the post with a given hash, loading older pages as needed. The number of pages is
+ * bounded, because a view quotes only posts that it has already read.
+ */
 export function useGoTo(
   view: ConversationSnapshot & ConversationActions,
   scroller: Scroller | undefined,

@@ -1,4 +1,7 @@
-/** Joins a chat's scrolling element to the rule of what its reader has seen: it observes the unread rows, and marks the seen ones as read. */
+/**
+ * Connects the chat's scroll container to `ReadProgress`: observes the unread rows, and marks them as read once they
+ * have been seen.
+ */
 import { useEffect, useMemo, useRef, useState } from "react";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import type { ConversationActions } from "../../../conversations/types.js";
@@ -10,30 +13,39 @@ import { ReadProgress, type Sighting } from "../rules/read_progress.js";
 import { ScreenObserver } from "./screen_observer.js";
 import { Scroller } from "./scroller.js";
 
-/** Another member chooses how many unread posts there are. */
+/**
+ * The maximum number of older pages that are loaded automatically to reach unread posts. Other members control how many
+ * unread posts there are.
+ */
 const UNREAD_PAGES_MAX = 9;
 
 export interface ReadProgressState {
-  /** The `ref` of the element that scrolls. Its one child has the posts. */
+  /** The `ref` for the scroll container, whose only child must contain the posts. */
   readonly ref: (element: HTMLElement | null) => void;
   readonly scroller: Scroller | undefined;
   /** Whether older pages with unread posts are still being loaded. */
   readonly isLoadingUnread: boolean;
-  /** The `shown` of a post that she begins now; `undefined` while the conversation or its unread pages load. */
+  /**
+   * Returns the rows that a post started now may list as seen, or `undefined` while the conversation or its unread
+   * pages are loading.
+   */
   readonly getShown: () => readonly Row[] | undefined;
-  /** How many posts of others lie below what the person has seen. */
+  /** The number of unseen posts from other members below the last row that the user has seen. */
   readonly unseenBelow: number;
   readonly missed: ChatFacts["missed"];
   readonly goToMissed: () => Promise<void>;
   readonly dismissMissed: () => Promise<void>;
-  /** The view's `send`. While the store is checked no row looks unread, so this checks again what `getShown` has returned. */
+  /**
+   * Calls the view's `send`, after removing unseen rows from `shown` again. No row appears unread while the store is
+   * being checked, so an earlier `getShown` result may include too many.
+   */
   readonly send: ConversationActions["send"];
   readonly firstNew: string | undefined;
-  /** Call this when the person has sent a post. */
+  /** Removes the "New" divider and scrolls to the end. Call it when the user has sent a post. */
   readonly onAnswer: () => void;
 }
 
-/** Loads older pages while they have unread posts. Returns whether it is still doing so. */
+/** Loads older pages as long as they contain unread posts. Returns whether it is still loading. */
 function useUnreadPages(view: ConversationSnapshot & ConversationActions): boolean {
   const [pages, setPages] = useState(0);
   const isDue = view.gap === "unread" && pages < UNREAD_PAGES_MAX;
@@ -44,7 +56,9 @@ function useUnreadPages(view: ConversationSnapshot & ConversationActions): boole
   return isDue;
 }
 
-/** Reports whether the chat is on the screen, and which of these rows are. Both functions must be stable. */
+/**
+ * Reports whether the chat is on screen, and which of `rows` are visible. Both callbacks must have stable identities.
+ */
 function useScreen(
   element: HTMLElement | null,
   rows: readonly Row[],
@@ -53,7 +67,7 @@ function useScreen(
 ): void {
   const observer = useRef<ScreenObserver | undefined>(undefined);
   useLayoutEffect(() => {
-    // The DOM of a test runner may have no observers.
+    // A test runner's DOM may not implement `IntersectionObserver`.
     if (element === null || typeof IntersectionObserver === "undefined") return undefined;
     const started = (observer.current = new ScreenObserver(element, { onShown, onHidden }));
     return () => started.stop();
@@ -61,13 +75,16 @@ function useScreen(
   useLayoutEffect(() => observer.current?.observe(new Set(rows.map(({ hash }) => hash))));
 }
 
-/** Keeps the reader's place. The line "New" stays on the screen when she returns, and so does the start of a post that arrives. */
+/**
+ * Returns a `Scroller` that preserves the reading position. It keeps the "New" divider on screen when the user returns,
+ * and the start of a post when it arrives.
+ */
 function useScroller(element: HTMLElement | null, rows: readonly Row[], progress: ReadProgress): Scroller | undefined {
   const opensAt = progress.opensAt(rows);
   const arrival = progress.firstArrivalOf(rows);
   const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
   useLayoutEffect(() => scroller?.watch(), [scroller]);
-  // This forces a layout, so a signature does not run it. If a row changes its size, `watch` notices that.
+  // This effect forces a layout, so it must not run for every signature. `watch` handles rows that change size.
   useLayoutEffect(() => {
     const line = opensAt !== undefined && element?.querySelector<HTMLElement>(".conclave-first-new");
     const stop = line || (arrival !== undefined && scroller?.isAtEnd && scroller.postAt(arrival));
@@ -83,7 +100,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   const isLoadingUnread = useUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);
   const [progress, setProgress] = useState(new ReadProgress());
-  // Her first key can come before React has rendered a change.
+  // The user's first keystroke can arrive before React has rendered the latest progress.
   const latest = useRef(progress);
   const update = useStableCallback((next: ReadProgress) => setProgress((latest.current = next)));
 
@@ -91,19 +108,19 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   const onShown = useStableCallback((sightings: readonly Sighting[]) => update(latest.current.see(rows, sightings)));
   const onHidden = useStableCallback(() => update(latest.current.hide()));
   const unseen = progress.unseenOf(rows);
-  // The pages that load only flash by.
+  // Rows only flash past while unread pages are loading, so they do not count as seen.
   useScreen(element, isLoadingUnread ? [] : unseen, onShown, onHidden);
   useLayoutEffect(() => {
     if (isLoadingUnread) update(latest.current.reopen());
   }, [isLoadingUnread, update]);
 
-  // Unread posts may also lie only above the loaded rows.
+  // The remaining unread posts may all be above the loaded rows.
   const isRestAbove = unread > 0 && !progress.isAway && !rows.some(({ isUnread }) => isUnread);
   const seen = useMemo(() => (isRestAbove ? rows : progress.seenOf(rows)), [isRestAbove, progress, rows]);
   const log = useEndpoint()?.log;
   const isDue = seen.some(({ isUnread }) => isUnread) || isRestAbove;
   useEffect(() => {
-    // After a failure the rows stay unread, which the list shows.
+    // If this fails, the rows stay unread, which the conversation list shows.
     if (isDue && !isLoadingUnread && log) markRead(seen).catch(log.onFailure("marking posts as read"));
   }, [isDue, isLoadingUnread, log, markRead, seen]);
 
@@ -123,7 +140,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     scroller,
     isLoadingUnread,
     getShown,
-    // At the end, only the page around the chat hides posts, and no button of ours would show them.
+    // At the end of the timeline, only the surrounding page can be hiding posts, and our button could not reveal them.
     unseenBelow: scroller?.isAtEnd ? 0 : progress.countBelow(rows),
     missed: firstMissed && { canDismiss: dismissible.length > 0 },
     goToMissed: async () => firstMissed && scroller?.goTo(rows.indexOf(firstMissed), "start"),
