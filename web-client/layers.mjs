@@ -1,21 +1,27 @@
-// Who may import whom in @conclave/client, as rules for dependency-cruiser. `npm run lint` checks them.
-// Imports of types count too. `CORE` and `FEATURES` say what each folder of ts/ is for. The loose files there are the
-// entry points, and the scripts beside the wasm module.
+// The import rules of @conclave/client, as a dependency-cruiser configuration that `npm run lint` checks. Type-only
+// imports count too. `CORE` and `FEATURES` describe each folder of ts/. The files directly in ts/ are the entry points
+// and the scripts that sit next to the wasm module.
 
 import fs from "node:fs";
 
 const TS = "^web-client/ts/";
 
-/** The wasm module with its glue, and the two scripts that must lie beside it. */
+/** Patterns for the wasm module, its glue code, and the two scripts that must sit next to it. */
 const BESIDE_THE_MODULE = [`${TS}(module_address|worker_starters)\\.ts$`, "/conclave_web_client(\\.js|_bg\\.wasm)$"];
 
-/** The files whose types the module's declarations import. dependency-cruiser does not read those, so this finds them in the Rust. */
+/**
+ * Patterns for the files whose types the wasm module's declarations import. dependency-cruiser does not read those
+ * declarations, so the imports are extracted from the Rust source.
+ */
 const NAMED_BY_THE_MODULE = fs
   .globSync("web-client/src/**/*.rs")
   .flatMap((file) => [...fs.readFileSync(file, "utf8").matchAll(/import\('\.\/([\w/]+)\.js'\)/g)])
   .map(([, name]) => `${TS}${name}\\.ts$`);
 
-/** The libraries that rules import, each with its rule. The package has a library only in the script of that rule. */
+/**
+ * The third-party libraries that code under `rules/` may import, each mapped to the only file that may import it. The
+ * published package bundles each library into that file's script alone.
+ */
 const RULES_LIBRARIES = {
   "node_modules/bidi-js/": "rules/content/bidi.ts",
   "node_modules/image-dimensions/": "rules/content/picture.ts",
@@ -23,32 +29,32 @@ const RULES_LIBRARIES = {
   "node_modules/@noble/hashes/": "conversations/rules/value_key.ts",
 };
 
-/** The folders that an app downloads with `Endpoint`. */
+/** The folders that every app downloads with `Endpoint`. */
 const CORE = [
-  "rules", // Errors, events, the log, and what a post means and shows, all without I/O. Start at types.ts.
+  "rules", // Errors, events, logging, and how posts are parsed and shown. No I/O. Start at types.ts.
   "time", // Timers and clocks. Start at timer.ts.
-  "backend", // The client of the Backend API, with its transport. Start at backend.ts.
+  "backend", // The Backend API client and its transport. Start at backend.ts.
   "wasm", // Finds and loads the wasm module. Start at source.ts.
-  "hosts", // The database, locks and stored key, in a browser, in Node and in a Durable Object. Start at host.ts.
-  "deployment", // Asks an address which deployment it is, and who is logged in. Start at deployment.ts.
+  "hosts", // Database, locks and key storage for browsers, Node and Durable Objects. Start at host.ts.
+  "deployment", // Discovers the deployment at a URL, and who is logged in. Start at deployment.ts.
   "owner", // Runs the wasm module for one store. Start at local_endpoint.ts.
-  "tabs", // Elects the store's owner, and carries calls and events between it and each tab. Start at tab_client.ts.
-  "endpoint", // The public class, with its opening, sends, histories and files. Start at endpoint.ts.
+  "tabs", // Elects the store owner, and relays calls and events to and from it. Start at tab_client.ts.
+  "endpoint", // The public class: opening, sending, histories and files. Start at endpoint.ts.
 ];
 
-/** The folders that an app downloads only with another entry point. */
+/** The folders that an app downloads only if it imports an additional entry point. */
 export const FEATURES = [
-  "users", // Looks up a user's devices, and checks whether a post's device is retired or suspended. Start at judge.ts.
-  "conversations", // Shows one conversation, and lists them all. Start at view.ts.
-  "evidence", // Checks the export of a conversation, and says whether it can mislead. Start at check.ts.
+  "users", // Looks up users' devices, and detects posts from retired or suspended ones. Start at judge.ts.
+  "conversations", // The view of one conversation, and the list of all conversations. Start at view.ts.
+  "evidence", // Verifies an exported conversation, and reports whether it could mislead. Start at check.ts.
   "notifications", // Handles a push in a service worker, and shows the notification. Start at visit.ts.
   "agents", // The loop in which an agent answers messages. Start at server.ts.
-  "app", // Builds the features' parts for one endpoint, and has their public functions. Start at parts.ts.
+  "app", // Wires up the features for one endpoint, and exposes their public functions. Start at parts.ts.
   "react", // The provider, the hooks, <Chat> and <ConversationList>. Start at provider.tsx.
   "cloudflare", // Runs an agent in a Durable Object. Start at agent_object.ts.
 ];
 
-/** All folders, lowest first. Each imports only from those before it. */
+/** All folders, lowest layer first. Each may import only from those before it. */
 const LAYERS = [...CORE, ...FEATURES];
 
 const CORE_ENTRY_POINTS = `${TS}(index|node|worker|conclave_worker|backend)\\.ts$`;
@@ -117,7 +123,7 @@ export default {
       module: {
         path: TS,
         pathNot: [anyOf(LAYERS), CORE_ENTRY_POINTS, FEATURE_ENTRY_POINTS, ...BESIDE_THE_MODULE],
-        // A rule about a file must have this condition. 100 is its maximum.
+        // dependency-cruiser requires this condition in a `module` rule, and 100 is the highest it allows.
         numberOfDependentsLessThan: 100,
       },
     },

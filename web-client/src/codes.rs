@@ -1,11 +1,12 @@
-//! The stable error codes that the module reports.
+//! The stable error codes that the wasm module reports.
 //!
-//! `ts/rules/error_codes.ts` explains each code, and has more that only TypeScript reports. A test compares the two files.
+//! `ts/rules/error_codes.ts` documents each code, along with others that only TypeScript reports. A test
+//! keeps the two files in sync.
 
-/// Declares the enum of codes, with the text of each code.
+/// Declares the `Code` enum and the string form of each error code.
 macro_rules! codes {
     ($($code:ident = $text:literal,)+) => {
-        /// Why a call failed.
+        /// A stable error code that identifies why a call failed.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub(crate) enum Code {
             $($code,)+
@@ -15,7 +16,7 @@ macro_rules! codes {
             #[cfg(test)]
             pub(crate) const TEXTS: &[&str] = &[$($text),+];
 
-            /// The code as JavaScript sees it.
+            /// Returns the code's string form, as JavaScript sees it.
             pub(crate) const fn text(self) -> &'static str {
                 match self {
                     $(Self::$code => $text,)+

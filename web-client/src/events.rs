@@ -1,10 +1,12 @@
-//! The events that the module sends to JavaScript.
+//! The events that the wasm module sends to JavaScript.
 //!
-//! `ts/rules/events.ts` explains each field, and has the events that TypeScript makes itself. A test compares the two files.
+//! `ts/rules/events.ts` documents each field, and also declares the events that originate in TypeScript. A
+//! test keeps the two files in sync.
 
 use serde::Serialize;
 
-/// An `EndpointEvent`. Each `address` is a conversation's canonical address, and members are written as `agent:NAME`.
+/// An event for JavaScript, serialised as an `EndpointEvent`. Each `address` is a conversation's canonical
+/// address, and members are written as `agent:NAME`.
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(serde::Deserialize))]
 #[serde(tag = "kind", rename_all = "kebab-case", rename_all_fields = "camelCase")]
@@ -43,7 +45,7 @@ pub(crate) enum Event {
         hash: String,
         post_id: String,
         author: String,
-        /// Canonical JSON. `ts/endpoint/events.ts` parses it.
+        /// The post's content as canonical JSON, which `ts/endpoint/events.ts` parses.
         content: String,
         stage: PostStage,
         signed_by: Vec<String>,
@@ -54,7 +56,7 @@ pub(crate) enum Event {
     },
     Preview {
         address: String,
-        /// Each is a `Post`.
+        /// The previewed posts, each an `Event::Post`.
         posts: Vec<Event>,
     },
     Stall {
@@ -79,13 +81,14 @@ pub(crate) enum ConversationState {
 pub(crate) enum PostStage {
     /// Recorded in the author's store.
     Recorded,
-    /// Its notice is at the backend, or was received.
+    /// The post's notice (its early signed announcement) has reached the backend, or has been received from
+    /// its author.
     Sent,
     /// Proposed to the members.
     Proposed,
-    /// Signed by enough members, and stored here.
+    /// Signed by enough members, and stored locally with their signatures.
     Stored,
-    /// Stored at enough members.
+    /// Stored by a quorum of members, and therefore final.
     Certified,
 }
 
@@ -103,7 +106,7 @@ pub(crate) struct RecoveryWait {
     pub(crate) detail: String,
 }
 
-/// The public names of the engine's phases of a recovery.
+/// The phase of a recovery, as named in the public API.
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(serde::Deserialize))]
 #[serde(rename_all = "kebab-case")]
@@ -125,7 +128,7 @@ pub(crate) struct StallWait {
     pub(crate) behind_another: bool,
 }
 
-/// The public names of the engine's reasons for a stall.
+/// What a stalled conversation is waiting for, as named in the public API.
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(serde::Deserialize))]
 #[serde(rename_all = "kebab-case")]

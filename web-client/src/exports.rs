@@ -1,7 +1,7 @@
-//! The functions that JavaScript calls. An open endpoint has more, as methods of [`Handle`].
+//! The free functions exported to JavaScript. The operations on an open endpoint are methods of [`Handle`].
 //!
-//! wasm-bindgen writes their TypeScript declarations. Where Rust returns a plain `JsValue`, `unchecked_return_type` names the type.
-//! The path of such an `import` starts at `ts/`.
+//! wasm-bindgen generates their TypeScript declarations. Where Rust returns a plain `JsValue`,
+//! `unchecked_return_type` specifies the type, with `import` paths relative to `ts/`.
 
 use std::pin::pin;
 
@@ -16,7 +16,8 @@ use crate::observer::Observer;
 use crate::store;
 use crate::transport::Transport;
 
-/// Opens an endpoint. If `aborted` resolves first, closes the store and fails with the value of `aborted`.
+/// Opens an endpoint. If `aborted` resolves first, closes the store and rejects with the value that `aborted`
+/// resolved to.
 #[wasm_bindgen]
 pub async fn open(
     options: OpenOptions,
@@ -31,13 +32,15 @@ pub async fn open(
     }
 }
 
-/// What opening this store would do: `create`, `reopen`, `migrate`, or the code of the refusal. Writes nothing.
+/// Returns what opening this store would do: `create`, `reopen`, `migrate`, or the error code that it would
+/// fail with. Writes nothing.
 #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').StoreInspection")]
 pub async fn inspect(storage_name: String) -> Result<String, Failure> {
     Ok(store::inspect(&storage_name).await?.to_owned())
 }
 
-/// Restores the backup from before a migration, if no endpoint has started since.
+/// Restores the store from its pre-migration backup, provided that no endpoint has started since the
+/// migration.
 #[wasm_bindgen]
 pub async fn restore(storage_name: String) -> Result<(), Failure> {
     Ok(store::restore(&storage_name).await?)

@@ -9,13 +9,13 @@ use crate::codes::Code;
 use crate::platform::to_js;
 use crate::store::StoreFailure;
 
-/// An error of the package's public API.
+/// An error reported through the package's public API.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct Failure {
     pub(crate) code: Code,
     pub(crate) message: String,
-    /// Whether the same call can succeed later.
+    /// Whether retrying the same call can succeed.
     pub(crate) is_retryable: bool,
     pub(crate) source: Option<Box<Failure>>,
 }
@@ -44,7 +44,7 @@ impl Failure {
     }
 }
 
-/// Writes the `CoreFailure` of `ts/wasm/core_errors.ts`.
+/// Serialises the failure as a `CoreFailure` (see `ts/wasm/core_errors.ts`).
 impl Serialize for Failure {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = serializer.serialize_struct("Failure", 3 + usize::from(self.source.is_some()))?;
@@ -75,7 +75,7 @@ impl From<StoreFailure> for Failure {
     }
 }
 
-/// Creates the failure for stored data that does not verify.
+/// Creates a `corrupt` failure, for stored data that fails verification.
 pub(crate) fn corrupt(message: impl ToString) -> Failure {
     Failure::new(Code::Corrupt, message)
 }

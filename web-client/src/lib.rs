@@ -1,19 +1,21 @@
-//! The browser library's WebAssembly module: connects the conversation engine to IndexedDB and the network.
+//! The browser library's WebAssembly module, which connects the conversation engine to IndexedDB and the
+//! network.
 //!
-//! | module | what it is for |
+//! | module | purpose |
 //! | - | - |
 //! | `exports` | the functions that JavaScript calls; `ts/` builds the public API on them |
 //! | `verifier` | verifies an exported history without an endpoint |
-//! | `endpoint` | the loop between the engine, the store and the deployment |
+//! | `endpoint` | the event loop that connects the engine, the store and the deployment |
 //! | `store` | one IndexedDB database per agent |
-//! | `transport` | typed calls, the feed, publishing |
+//! | `transport` | typed RPC calls, the subscription, and publishing |
 //! | `failure`, `codes` | the errors passed to JavaScript |
 //! | `observer`, `events` | the events sent to JavaScript |
 //! | `platform` | the browser's clock, randomness and tasks |
 //!
-//! The rules of a conversation are in the engine. The wire protocol is in `ts/backend/transport`.
+//! The conversation rules are implemented in the engine, and the wire protocol in `ts/backend/transport`.
 
-// No error is dropped in silence: report it, or name it as the reason of an `expect` attribute.
+// Never discard an error silently: either report it, or justify ignoring it in the `reason` of an `expect`
+// attribute.
 #![warn(clippy::let_underscore_must_use)]
 
 mod codes;

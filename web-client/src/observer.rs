@@ -1,4 +1,4 @@
-//! The callbacks through which the module sends events to JavaScript.
+//! The callbacks through which the wasm module sends events to JavaScript.
 
 use serde::Serialize;
 use wasm_bindgen::prelude::*;
@@ -10,7 +10,7 @@ use crate::platform::to_js;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `EventHub` in `ts/owner/event_hub.ts`.
+    /// The JavaScript object that receives the endpoint's events: `EventHub` in `ts/owner/event_hub.ts`.
     #[wasm_bindgen(typescript_type = "object")]
     #[derive(Clone)]
     pub type Observer;
@@ -21,22 +21,23 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(crate) fn online(this: &Observer);
 
-    /// Reports that the connection is lost, why, and when the next attempt begins.
+    /// Reports that the connection has been lost, with the reason and the delay until the next attempt.
     #[wasm_bindgen(method)]
     pub(crate) fn offline(this: &Observer, detail: &str, retry_in_ms: u32);
 
-    /// Reports how many transitions were just stored.
+    /// Reports how many transitions have just been committed.
     #[wasm_bindgen(method)]
     pub(crate) fn stored(this: &Observer, transitions: u32);
 
-    /// Reports that the agent at `address` has shown the key with this thumbprint URI.
+    /// Reports that the agent at `address` has been seen with the key that has this thumbprint URI.
     #[wasm_bindgen(method)]
     pub(crate) fn key(this: &Observer, address: &str, thumbprint: &str);
 
     #[wasm_bindgen(method)]
     pub(crate) fn delivered(this: &Observer);
 
-    /// Whether a view wants the next four calls. Each becomes the `ViewEvent` of its name.
+    /// Returns whether any conversation view is listening for `arrival`, `record`, `delivery` and `invited`,
+    /// each of which emits the `ViewEvent` of the same name.
     #[wasm_bindgen(method, getter, js_name = hasViews)]
     pub(crate) fn has_views(this: &Observer) -> bool;
 
@@ -52,23 +53,27 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(crate) fn invited(this: &Observer, address: &str);
 
-    /// Reports that a contact, a block or the set of topics that are read may have changed.
+    /// Reports that the contacts, the blocked agents or the set of subscribed topics may have changed.
     #[wasm_bindgen(method, js_name = topicsChanged)]
     pub(crate) fn topics_changed(this: &Observer);
 
-    /// Reports that the conversation at `address` has left the memory of a lazy engine.
+    /// Reports that the conversation at `address` is no longer in memory, because a lazy engine has evicted
+    /// it or it has been deleted.
     #[wasm_bindgen(method)]
     pub(crate) fn unloaded(this: &Observer, address: &str);
 
-    /// Reports that a conversation is quarantined for a day: for this damage, or because its loads end in resets.
+    /// Reports that a conversation has been quarantined for a day, either because of `damage` or, if that is
+    /// `None`, because loading it repeatedly resets the Durable Object.
     #[wasm_bindgen(method)]
     pub(crate) fn quarantined(this: &Observer, address: &str, damage: Option<String>);
 
-    /// Whether any logger wants [`Self::log_ignored`]. If not, junk costs no formatting.
+    /// Returns whether any logger would record [`Self::log_ignored`], so that the caller can avoid formatting
+    /// log lines for junk messages.
     #[wasm_bindgen(method, js_name = logsIgnored)]
     pub(crate) fn logs_ignored(this: &Observer) -> bool;
 
-    /// Logs why a message was ignored. It has no `conversation` if it came on the topic for invitations.
+    /// Logs why a message was ignored. `conversation` is `None` if the message arrived on the invitations
+    /// topic.
     #[wasm_bindgen(method, js_name = logIgnored)]
     pub(crate) fn log_ignored(this: &Observer, conversation: Option<&str>, sequence_id: &str, reason: &str);
 
@@ -81,11 +86,12 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);
 
-    /// Whether a page waits to show the store before its check has ended.
+    /// Returns whether a web page wants to show stored posts before the store's verification has finished.
     #[wasm_bindgen(method, js_name = wantsEarlyReads)]
     pub(crate) fn wants_early_reads(this: &Observer) -> bool;
 
-    /// Offers early reads of the agent's store. `posts` has each conversation's address with its number of posts.
+    /// Offers a handle for reading the agent's store while it is still being verified. `posts` pairs each
+    /// conversation's address with its number of posts.
     #[wasm_bindgen(method)]
     pub(crate) fn readable(
         this: &Observer,
@@ -95,19 +101,20 @@ extern "C" {
         handle: EarlyHandle,
     );
 
-    /// Like [`Self::next_task`], but also waits a bounded time for the early reads.
+    /// Like [`Self::next_task`], but also waits, for a bounded time, for any reads made through an
+    /// `EarlyHandle` to finish.
     #[wasm_bindgen(method, js_name = giveWay)]
     pub(crate) async fn give_way(this: &Observer);
 
-    /// Yields to every task that is waiting, including network and storage events.
+    /// Yields to the event loop, letting all pending tasks run, including network and storage events.
     #[wasm_bindgen(method, js_name = nextTask)]
     pub(crate) async fn next_task(this: &Observer);
 
-    /// Logs why a start begins again, and verifies every signature.
+    /// Logs why the store's verification is being restarted with a full check of every signature.
     #[wasm_bindgen(method, js_name = logFullCheck)]
     pub(crate) fn log_full_check(this: &Observer, reason: &str);
 
-    /// Reports the end of the endpoint, with the failure that ended it if there was one. Called once.
+    /// Reports that the endpoint has ended, with the failure that caused it, if any. Called once.
     #[wasm_bindgen(method)]
     pub(crate) fn closed(this: &Observer, failure: JsValue);
 }
@@ -120,7 +127,7 @@ pub(crate) enum Phase {
     Migrating,
     /// Verifying the store: `done` of `total` certified records.
     Verifying { done: u64, total: u64 },
-    /// Registering the name.
+    /// Registering the agent's name with the Registry.
     Registering,
     /// Ready, but not connected yet.
     Connecting,
@@ -131,7 +138,7 @@ impl Observer {
         self.opening(to_js(&phase));
     }
 
-    /// Logs a failure that no caller gets.
+    /// Logs a failure of background work, which has no caller to return it to.
     pub(crate) fn log_failure(&self, work: &'static str, failure: Failure) {
         self.log_js_failure(work, failure.into());
     }

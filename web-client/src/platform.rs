@@ -1,4 +1,4 @@
-//! The browser's clock, randomness, values and background tasks.
+//! Wrappers for the browser's clock, randomness, JavaScript values and background tasks.
 
 use conclave_crypto::Randomness;
 use futures_channel::oneshot;
@@ -6,19 +6,20 @@ use futures_util::future::{FutureExt as _, Shared, select};
 use serde::Serialize;
 use wasm_bindgen::JsValue;
 
-/// Converts a value to plain JavaScript objects. One JSON text is cheaper than a call to JavaScript for each field.
+/// Converts a value to plain JavaScript objects. Goes through JSON, because parsing one string is cheaper
+/// than calling into JavaScript for each field.
 pub(crate) fn to_js(value: &impl Serialize) -> JsValue {
     let json = serde_json::to_string(value).expect("our maps have strings as keys");
     js_sys::JSON::parse(&json).expect("serde_json writes valid JSON")
 }
 
-/// Answers a caller, unless it has stopped waiting.
+/// Sends `answer` to a caller, or drops it if the caller is no longer waiting.
 pub(crate) fn reply<T>(caller: oneshot::Sender<T>, answer: T) {
     #[expect(clippy::let_underscore_must_use, reason = "the caller was cancelled")]
     let _ = caller.send(answer);
 }
 
-/// Milliseconds since the epoch, by the browser's clock.
+/// Returns the current time in milliseconds since the Unix epoch, according to the browser's clock.
 pub(crate) fn now_ms() -> u64 {
     // Positive and far below 2^53, so the conversion is exact.
     js_sys::Date::now() as u64
@@ -34,7 +35,7 @@ impl Randomness for BrowserRandomness {
     }
 }
 
-/// A group of background tasks. Dropping it cancels them: none is polled again.
+/// A group of background tasks. Dropping the scope cancels them, and none is polled again.
 pub(crate) struct Scope {
     _alive: oneshot::Sender<()>,
     dropped: Shared<oneshot::Receiver<()>>,
@@ -50,7 +51,7 @@ impl Scope {
     }
 
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + 'static) {
-        // `select` polls its first argument first.
+        // `select` polls its first argument first, so the task is never polled after the scope is dropped.
         wasm_bindgen_futures::spawn_local(select(self.dropped.clone(), task.boxed_local()).map(drop));
     }
 }

@@ -1,6 +1,7 @@
-//! Compares the module's error codes and events with the package's public TypeScript types.
+//! Compares the wasm module's error codes and events with the package's public TypeScript types.
 //!
-//! The tests make sample values from the TypeScript declarations, and let serde read and write them as Rust values.
+//! The tests generate sample values from the TypeScript declarations, and round-trip them through the Rust
+//! types with serde.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,7 @@ const SOURCES: [&str; 3] = [
     include_str!("../ts/rules/types.ts"),
 ];
 
-/// The events that TypeScript makes itself.
+/// The event types that originate in TypeScript, and so have no Rust counterpart.
 const NOT_FROM_RUST: [&str; 7] = [
     "ConnectionEvent",
     "LimitEvent",
@@ -27,7 +28,7 @@ const NOT_FROM_RUST: [&str; 7] = [
     "StoreChange",
 ];
 
-/// Returns the text between `start` and the next `end`, without comments.
+/// Returns the TypeScript source between `start` and the next `end`, with doc comments removed.
 fn declaration(start: &str, end: char) -> Option<String> {
     let (_, rest) = SOURCES.iter().find_map(|source| source.split_once(start))?;
     let code: String = rest
@@ -49,7 +50,8 @@ fn alternatives(union: &str) -> impl Iterator<Item = &str> {
     union.split('|').map(str::trim).filter(|name| !name.is_empty())
 }
 
-/// Returns values of a TypeScript type. Each alternative of each union in the type occurs in at least one of them.
+/// Returns sample values of a TypeScript type, covering every alternative of every union in the type at least
+/// once.
 fn samples(union: &str) -> Vec<Value> {
     alternatives(union)
         .flat_map(|name| match name {
@@ -61,7 +63,7 @@ fn samples(union: &str) -> Vec<Value> {
             "string" | "Address" | "AgentAddress" => vec![json!("agent:bob")],
             "readonly AgentAddress[]" => vec![json!(["agent:bob"])],
             "readonly PostEvent[]" => vec![json!(samples("PostEvent"))],
-            // The module sends it as JSON text.
+            // The wasm module sends content as a JSON string.
             "Content" => vec![json!(r#"[{"text":"hello","type":"text"}]"#)],
             _ => match fields(name) {
                 Some(fields) => objects(&fields),
@@ -71,7 +73,7 @@ fn samples(union: &str) -> Vec<Value> {
         .collect()
 }
 
-/// Returns one object for each sample of each field. The other fields have their first sample.
+/// Returns one object for each sample value of each field, with the other fields set to their first sample.
 fn objects(fields: &str) -> Vec<Value> {
     let fields: Vec<(String, Vec<Value>)> = fields
         .split(';')
@@ -93,7 +95,7 @@ fn objects(fields: &str) -> Vec<Value> {
     objects
 }
 
-/// The JSON pointers of the fields of `value`, including those of inner objects.
+/// Returns the JSON pointers of all fields of `value`, including those of nested objects.
 fn pointers(value: &Value) -> Vec<String> {
     let mut all = Vec::new();
     for (name, inner) in value.as_object().into_iter().flatten() {
@@ -103,7 +105,7 @@ fn pointers(value: &Value) -> Vec<String> {
     all
 }
 
-/// Reads `event` as a Rust value, after replacing one field.
+/// Deserialises `event` after replacing the field at `pointer` with `value`.
 fn read_with(event: &Value, pointer: &str, value: Value) -> Result<Event, serde_json::Error> {
     let mut event = event.clone();
     *event.pointer_mut(pointer).expect("a field") = value;
@@ -159,7 +161,7 @@ fn an_event_in_rust_has_no_variant_and_no_null_that_the_public_type_lacks() {
                 "{pointer} of {event}"
             );
 
-            // serde lists the variants of an enum when it refuses an unknown one.
+            // serde's error for an unknown variant lists all the variants of the enum.
             let refusal = read_with(event, &pointer, json!("?"))
                 .err()
                 .map(|error| error.to_string());

@@ -7,14 +7,15 @@ use conclave_crypto::{PublicJwk, RegistryKeys, WireVersions, base64url};
 use serde_json::json;
 use wasm_bindgen::prelude::*;
 
-/// Verifies one export.
+/// A streaming verifier for one exported conversation history.
 #[wasm_bindgen]
 pub struct Verifier(ExportVerifier);
 
 #[wasm_bindgen]
 impl Verifier {
-    /// Creates a verifier that trusts `registry_key` (canonical JSON) and its `rotations` (base64url). Returns `None` if
-    /// either is invalid. With `is_excerpt`, the file need not begin with the first post.
+    /// Creates a verifier that trusts `registry_key` (canonical JSON) and its `rotations` (base64url).
+    /// Returns `None` if either is invalid. If `is_excerpt` is set, the file need not start with the
+    /// conversation's first post.
     pub fn create(registry_key: &str, rotations: &str, is_excerpt: bool) -> Option<Verifier> {
         let keys = registry_keys(registry_key, rotations)?;
         let begin = if is_excerpt {
@@ -26,7 +27,7 @@ impl Verifier {
         Some(Verifier(verifier))
     }
 
-    /// Returns the maximum length of a line, in bytes.
+    /// Returns the maximum length of a line in an export, in bytes.
     pub fn line_bytes_max() -> usize {
         EXPORT_LINE_BYTES_MAX
     }
@@ -36,7 +37,8 @@ impl Verifier {
         self.0.line(bytes).err().map(|error| refusal(&error))
     }
 
-    /// Checks the end of the file; `rest` follows the last line. Reports failure like [`line`](Self::line).
+    /// Verifies the end of the file, where `rest` holds any bytes after the last complete line. Reports
+    /// failure in the same way as [`line`](Self::line).
     pub fn end(&self, rest: &[u8]) -> Option<String> {
         self.0.end(rest).err().map(|error| refusal(&error))
     }
@@ -49,7 +51,7 @@ fn registry_keys(first_key: &str, rotations: &str) -> Option<RegistryKeys> {
     Some(keys)
 }
 
-/// Whether `line` is a timestamp that one of `registry`'s keys signed.
+/// Returns whether `line` is a timestamp signed by one of `registry`'s keys.
 pub(crate) fn is_timestamp_of(registry: &RegistryKeys, line: &str) -> bool {
     let Ok(CoverLine::Timestamp(timestamp, rotations)) = CoverLine::parse(line.as_bytes()) else {
         return false;

@@ -1,8 +1,10 @@
-// A step of the client's build: puts each library into the one script that imports it, and the generated code with `@bufbuild/protobuf`.
+// A step of the client's build that bundles each third-party library into the one script that imports it, and bundles
+// the generated code together with `@bufbuild/protobuf`.
 //
 //     node web-client/tools/bundle_libraries.mjs DIST
 //
-// A page may load the package without a bundler, and its workers then cannot import a package by its name (decision 0015).
+// A page may load the package without a bundler, in which case its workers cannot import packages by name (decision
+// 0015).
 
 import fs from "node:fs";
 import path from "node:path";
@@ -12,8 +14,9 @@ const dist = path.resolve(process.argv[2]);
 const transport = path.join(dist, "backend/transport");
 
 /**
- * Returns a plugin that edits the scripts whose path matches.
- * @param {RegExp} filter @param {(text: string) => string} edit
+ * Returns an esbuild plugin that applies `edit` to each script whose path matches `filter`.
+ * @param {RegExp} filter
+ * @param {(text: string) => string} edit
  * @returns {import("esbuild").Plugin}
  */
 const editing = (filter, edit) => ({
@@ -21,12 +24,18 @@ const editing = (filter, edit) => ({
   setup: ({ onLoad }) => onLoad({ filter }, ({ path: file }) => ({ contents: edit(fs.readFileSync(file, "utf8")) })),
 });
 
-/** The generator writes each descriptor in base64, which hides its repeated names from compression. Plain bytes save about 3 KiB. */
+/**
+ * A plugin that rewrites the generated protobuf descriptors from base64 to plain bytes. Base64 hides their repeated
+ * names from compression, so this saves about 3 KiB.
+ */
 const plainDescriptors = editing(/\/transport\/generated\//, (text) =>
   text.replace(/(?<=fileDesc\()"([^"]+)"/, (_, base64) => `btoa(${JSON.stringify(atob(base64))})`),
 );
 
-/** The library has many enums that it never uses, in a form that esbuild cannot leave out. This saves about 1 KiB. */
+/**
+ * A plugin that marks the protobuf library's descriptor enums as pure, so that esbuild can tree-shake the many unused
+ * ones. This saves about 1 KiB.
+ */
 const pureEnums = editing(/\/descriptor_pb\.js$/, (text) =>
   text.replace(
     /^export var (\w+);\n\(function \(\1\) \{$(.*?)^\}\)\(\1 \|\| \(\1 = \{\}\)\);$/gms,
@@ -48,7 +57,7 @@ await build({
   bundle: true,
   format: "esm",
   target: "es2022",
-  // The library would read a variable that turns its 64-bit numbers into strings.
+  // Otherwise the protobuf library would read an environment variable that turns its 64-bit integers into strings.
   define: { process: "undefined" },
   plugins: [plainDescriptors, pureEnums],
 });

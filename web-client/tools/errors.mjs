@@ -3,8 +3,8 @@
 //     node web-client/tools/errors.mjs            writes the tables
 //     node web-client/tools/errors.mjs --check    fails when they are stale, or when there are too many codes
 //
-// The text comes from the comment above each code in ts/rules/error_codes.ts: when the error occurs, then `Retryable:` or
-// `Final:`, then what to do. Retryable means that the same call, with the same arguments, can succeed later.
+// The text comes from the comment above each code in ts/rules/error_codes.ts: when the error occurs, then `Retryable:`
+// or `Final:`, then what to do. Retryable means that the same call, with the same arguments, can succeed later.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -14,7 +14,7 @@ import { put } from "./generated.mjs";
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const source = fs.readFileSync(path.join(root, "web-client/ts/rules/error_codes.ts"), "utf8");
 
-/** A caller should be able to read all codes on one page. */
+/** The maximum number of error codes, so that a caller can read them all on one page. */
 const CODES_MAX = 55;
 
 const COMMENT = String.raw`/\*\*((?:[^*]|\*(?!/))*)\*/`;
@@ -34,8 +34,9 @@ const prose = (comment) =>
 const problems = [];
 
 /**
- * Formats a row: the code, when it occurs, whether it is retryable, what to do.
- * @param {string} code @param {string} comment
+ * Formats the table row for an error code: the code, when it occurs, whether it is retryable, and what to do.
+ * @param {string} code
+ * @param {string} comment
  */
 function row(code, comment) {
   const text = prose(comment);

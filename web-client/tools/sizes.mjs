@@ -14,10 +14,14 @@ import { put } from "./generated.mjs";
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const README = path.join(root, "web-client/README.md");
-/** The endpoint's size budget, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
+/**
+ * The endpoint's size budget, including the wasm module and its glue code, in KiB after Brotli compression. It is not a
+ * target, and exists only to catch unintended growth.
+ */
 const ENDPOINT_KIB_MAX = 685;
 /**
- * The budgets of the entries that add code to an endpoint. `/app` gets its endpoint from the app, so it loads no module.
+ * The size budgets of the entry points that add code on top of an endpoint, in KiB after Brotli compression. `/app`
+ * receives its endpoint from the app, so it does not load the wasm module.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
@@ -26,7 +30,10 @@ const LAYERED_KIB_MAX = {
   "@conclave/client/react": 780,
   "@conclave/client/service-worker": 729,
 };
-/** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
+/**
+ * The allowed difference between the README's table and the measured sizes, in KiB, to absorb rounding and differences
+ * between compiler versions.
+ */
 const ROUNDING_KIB = 1;
 
 /** @param {string} file */
@@ -54,7 +61,7 @@ async function scriptsOf(entry) {
     format: "esm",
     write: false,
     metafile: true,
-    // The module is counted apart.
+    // The wasm module is measured separately.
     external: ["cloudflare:workers", "react", "*.wasm"],
     absWorkingDir: root,
     outdir: "unused",
@@ -72,7 +79,7 @@ async function measure() {
   for (const [name, entry] of ENTRY_POINTS) {
     const scripts = await scriptsOf(entry);
     const own = scripts.map(sizeOf).reduce((one, other) => one + other, 0);
-    // An entry that imports the glue also loads the module.
+    // An entry point that imports the wasm-bindgen glue also loads the wasm module.
     const loads = scripts.some((file) => file.endsWith("conclave_web_client.js")) ? sizeOf(MODULE) : 0;
     rows.push(`| \`${name}\` | ${kib(own)} | ${loads ? kib(loads) : ""} | ${kib(own + loads)} |`);
     const kibMax = LAYERED_KIB_MAX[name] ?? ENDPOINT_KIB_MAX;

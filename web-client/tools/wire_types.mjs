@@ -26,7 +26,8 @@ export function generate() {
   const request = create(CodeGeneratorRequestSchema, {
     protoFile,
     fileToGenerate: protoFile.map(({ name }) => name).filter((name) => USED.test(name)),
-    // Node runs the sources in tests, and cannot run an `enum`.
+    // Generate only erasable syntax, because the tests run the TypeScript sources directly in Node, which does not
+    // support `enum`.
     parameter: "target=ts,import_extension=js,erasable_syntax=true,elide_plugin_version=true",
   });
   const input = toBinary(CodeGeneratorRequestSchema, request);

@@ -1,8 +1,10 @@
-//! The addresses at which a store's agent may show its proof (`docs/decisions/0049-hosts-and-mistakes.md`).
+//! Tracks the server addresses to which a store's agent may send its proof of identity
+//! (`docs/decisions/0049-hosts-and-mistakes.md`).
 //!
-//! A deployment's identifier and its Registry's key are public, so any server can repeat them. It could then use the agent's
-//! proofs at the real deployment. No answer of a server rules that out, because it can ask the real one. So the caller must
-//! confirm each address after the store's first.
+//! A deployment's identifier and its Registry's key are public, so any server can impersonate the deployment
+//! and then replay the agent's proofs against the real one. No response can rule this out, because an
+//! impostor can relay requests to the real server. The caller must therefore confirm every address other than
+//! the first one that the store was opened with.
 
 use conclave_conversation::store::Key;
 use wasm_bindgen::prelude::*;
@@ -12,12 +14,14 @@ use crate::codes::Code;
 use crate::failure::Failure;
 use crate::store::HostStore;
 
-/// The store key of the addresses: one on each line, oldest first. `ts/endpoint/opening/store.ts` reads it too.
+/// The store key of the list of server addresses, which has one address per line, oldest first.
+/// `ts/endpoint/opening/store.ts` reads it too.
 const ADDRESSES: &str = "addresses";
-/// Beyond this many addresses, the oldest must be confirmed again.
+/// The maximum number of server addresses to remember. Beyond that, the oldest is dropped and must be
+/// confirmed again before use.
 const ADDRESSES_MAX: usize = 16;
 
-/// The addresses that a store was opened at.
+/// The server addresses that a store has been opened with.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Addresses(String);
 
@@ -33,7 +37,8 @@ impl Addresses {
             .await?)
     }
 
-    /// Returns the list to store, or `None` if it has `address` already. Fails if a new address is neither the first nor confirmed.
+    /// Returns the list with `address` added, for the caller to persist, or `None` if it is already listed.
+    /// Fails if a new address is unconfirmed, unless it is the store's first.
     pub(super) fn admit(&self, address: &str, is_confirmed: bool) -> Result<Option<Self>, Failure> {
         let mut known: Vec<&str> = self.0.lines().collect();
         if known.contains(&address) {
@@ -55,7 +60,8 @@ impl Addresses {
 
 #[wasm_bindgen]
 impl Handle {
-    /// Admits the address of a tab that joins, because that tab may later own the store.
+    /// Adds the server address of a joining tab to the store's known addresses, because that tab may later
+    /// become the store owner. Fails if the address is new and unconfirmed.
     pub async fn admit_address(&self, address: String, is_confirmed: bool) -> Result<(), Failure> {
         match Addresses::read(&self.store)
             .await?

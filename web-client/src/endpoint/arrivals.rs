@@ -1,7 +1,10 @@
-//! Stores the backend's times, because a post's own date is only its author's word, and this device may read it much later.
+//! Persists the backend's timestamps for posts, because a post's own date is only its author's claim, and
+//! this device may read the post much later.
 //!
-//! A post of another member has the time of its *arrival*. A post that waits for members also has the time of its
-//! conversation's last *advance*. Each row is written in the commit that it dates. `ts/owner/arrivals.ts` reads and deletes them.
+//! Each post from another member gets the time of its *arrival* at the backend. A post that is waiting for
+//! members also gets the time of its conversation's last *advance* (a step towards certification). Each row
+//! is written in the same commit as the change that it timestamps. `ts/owner/arrivals.ts` reads and deletes
+//! the rows.
 
 use std::collections::VecDeque;
 
@@ -11,17 +14,18 @@ use conclave_conversation::values::{ConversationId, PostIntentHash};
 
 use super::driver::Driver;
 
-/// The first part of each key.
+/// The key prefix of the rows that hold arrival and advance times.
 const SCOPE: &str = "arrival";
 
-/// An advance within this time of a post's stored time gets no row. A Durable Object pays for each row, and most posts
-/// take all their steps at once.
+/// The minimum gap between a post's stored timestamp and an advance (a step towards certification) for the
+/// advance to be stored too. A Durable Object is billed per row, and most posts complete all their steps in
+/// quick succession.
 const ADVANCE_MS_MIN: u64 = 5_000;
 
-/// A post that has left [`RecentTimes`] only costs a further row.
+/// The capacity of [`RecentTimes`]. Evicting a post only costs an extra row write.
 const RECENT_TIMES_MAX: usize = 64;
 
-/// The times that were stored last, each with its post.
+/// The most recently stored timestamps and their posts, used to skip redundant writes.
 #[derive(Debug, Default)]
 pub(super) struct RecentTimes(VecDeque<(PostIntentHash, u64)>);
 
@@ -38,7 +42,8 @@ impl RecentTimes {
 }
 
 impl Driver {
-    /// The local values for a step's arrivals and advances.
+    /// Returns the local rows that record the backend's timestamps for a step's arrivals (newly received
+    /// posts) and advances (steps towards certification).
     pub(super) fn time_rows(&mut self, step: &Step) -> Vec<(Key, Vec<u8>)> {
         let mut times = Vec::new();
         for arrival in &step.arrivals {
@@ -64,7 +69,8 @@ impl Driver {
         }
         let row = |(id, name, router_ms): (ConversationId, String, u64)| {
             let address = self.address_after(step, &id)?;
-            // A group's address can be long, and the hash covers the conversation anyway.
+            // A group's address can be long, so the key uses only its first name. The post's hash already
+            // covers the conversation id.
             let start = address.split(',').next()?;
             Some((
                 Key::new([SCOPE, start, name.as_str()]),
@@ -74,7 +80,7 @@ impl Driver {
         times.into_iter().filter_map(row).collect()
     }
 
-    /// A conversation's address, also if this very step has evicted it.
+    /// Returns a conversation's address, even if `step` has just evicted the conversation from memory.
     fn address_after(&self, step: &Step, id: &ConversationId) -> Option<String> {
         if let Some((address, _)) = self.address_and_members(id) {
             return Some(address);

@@ -1,4 +1,5 @@
-//! Turns the host's choice about an address into the engine's `Choice`, which names members by their cards.
+//! Converts the host application's decision about an address (accept, block and so on) into the engine's
+//! `Choice`, which identifies members by their agent cards.
 
 use conclave_conversation::address::Destination;
 use conclave_conversation::engine::Choice;
@@ -11,25 +12,27 @@ use super::handle::{Handle, address_failure};
 use crate::codes::Code;
 use crate::failure::Failure;
 
-/// What the host chooses. `Choice` in the engine explains each.
+/// A decision that the host application can make about a conversation, an invitation or an agent. See the
+/// engine's `Choice` for details.
 #[wasm_bindgen]
 #[derive(Clone, Copy, Debug)]
 pub enum ChoiceKind {
-    /// For a conversation.
+    /// Accept a conversation: read it, and mark its members as known.
     Accept = "accept",
-    /// For an invitation.
+    /// Admit an invitation: read its conversation without marking its members as known.
     Admit = "admit",
-    /// For an agent.
+    /// Mark an agent as known, unless it is blocked.
     Know = "know",
-    /// For an agent.
+    /// Block an agent, ignoring its invitations and direct posts.
     Block = "block",
-    /// For an agent.
+    /// Unblock an agent, and mark it as known.
     Unblock = "unblock",
 }
 
 #[wasm_bindgen]
 impl Handle {
-    /// Resolves when the choice is stored. Admitting an invitation that is gone does nothing.
+    /// Applies the host application's decision about the conversation, invitation or agent at `address`, and
+    /// resolves once it is persisted. Admitting an invitation that no longer exists does nothing.
     pub async fn choose(&self, kind: ChoiceKind, address: String) -> Result<(), Failure> {
         let choice = match kind {
             ChoiceKind::Admit => self.admission(address).await?,
@@ -45,7 +48,8 @@ impl Handle {
 }
 
 impl Handle {
-    /// Pins no card, because an app's rule may admit any number of strangers.
+    /// Builds the choice that admits the invitation at `address`, or returns `None` if there is no such
+    /// invitation. Pins no agent cards, because an app's admission rule may let in any number of strangers.
     async fn admission(&self, address: String) -> Result<Option<Choice>, Failure> {
         let members = self.at_address(address, |driver, address| {
             Some(driver.invitation_at(address)?.membership.clone())
@@ -55,7 +59,7 @@ impl Handle {
             .map(|members| Choice::Admit(*members.conversation_id())))
     }
 
-    /// Looks up the members at `address`, as a send would.
+    /// Builds the engine's `Choice` for `address`, looking up the members' agent cards as a send would.
     async fn choice_with_cards(&self, kind: ChoiceKind, address: &str) -> Result<Choice, Failure> {
         let destination =
             Destination::parse(address, self.card.agent_name()).map_err(|error| address_failure(&error))?;

@@ -1,4 +1,4 @@
-//! Shows the host its *contacts*, the agents that it knows or has blocked, and the storage quotas that are used up.
+//! Reports *contacts* (known or blocked agents) and exhausted storage quotas to the host application.
 
 use conclave_conversation::address::agent_address;
 use conclave_conversation::engine::Standing;
@@ -17,7 +17,7 @@ use crate::platform::to_js;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Lists the known and the blocked agents, or the one at an address.
+    /// Lists all known and blocked agents, or only the one at `address` if that is given.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Contact[]")]
     pub async fn contacts(&self, address: Option<String>) -> Result<JsValue, Failure> {
         match address {
@@ -41,11 +41,13 @@ impl Driver {
         to_js(&contacts.collect::<Value>())
     }
 
-    /// Copies the standings that mark deliveries from the engine.
+    /// Refreshes the shared copy of the contacts' standings (known or blocked), which is used to label each
+    /// delivery with its author's standing.
     pub(super) fn update_standings(&self) {
         let mut standings = self.engine.standings();
         if self.engine.is_lazy() {
-            // The author of a waiting delivery may be unloaded by now.
+            // Keep the standings of authors with queued deliveries, because the engine may have unloaded them
+            // by now.
             let before = self.shared.standings.take();
             let deliveries = self.shared.deliveries.borrow();
             let is_needed = |(agent, _): &(AgentId, _)| {
@@ -76,12 +78,12 @@ impl Driver {
     }
 }
 
-/// `Contact` in `ts/rules/types.ts`.
+/// Builds the JSON for a `Contact`, as declared in `ts/rules/types.ts`.
 pub(super) fn contact_json(agent: &str, standing: Standing, used_bytes: u64, quota_bytes: u64) -> Value {
     json!({ "agent": agent, "standing": standing_name(standing), "usedBytes": used_bytes, "quotaBytes": quota_bytes })
 }
 
-/// `Standing` in `ts/rules/types.ts`.
+/// Returns the string form of a `Standing`, as declared in `ts/rules/types.ts`.
 pub(super) fn standing_name(standing: Standing) -> &'static str {
     match standing {
         Standing::Known => "known",

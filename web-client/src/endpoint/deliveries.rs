@@ -1,9 +1,12 @@
-//! Queues unacknowledged deliveries for the endpoint's single subscriber. Does no I/O.
+//! Queues unacknowledged deliveries (other members' certified posts) for the endpoint's single subscriber.
+//! Does no I/O.
 //!
-//! In a Durable Object a delivery has only ids. `Handle` reads its message from the store each time that the host asks for it.
+//! In a Durable Object, a queued delivery holds only ids, and `Handle` reads its message from the store each
+//! time the host requests it.
 //!
-//! Deliveries arrive from the engine in commit order and stay until the host acknowledges them. A new subscriber starts
-//! at the oldest, so it gets the backlog and then new deliveries, without gaps or duplicates.
+//! Deliveries arrive from the engine in commit order and stay queued until the host acknowledges them. A new
+//! subscriber starts at the oldest, so it receives the backlog followed by new deliveries, without gaps or
+//! duplicates.
 
 use std::collections::vec_deque::{Iter, VecDeque};
 use std::task::{Poll, Waker};
@@ -16,14 +19,14 @@ use conclave_crypto::AgentId;
 #[error("messages are already being read: an endpoint has one subscriber")]
 pub(crate) struct AlreadyListening;
 
-/// Distinguishes a subscription from earlier ones.
+/// Identifies a subscription to deliveries, to distinguish it from earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SubscriptionId(pub(crate) u32);
 
-/// Unacknowledged deliveries and their reader.
+/// The queue of unacknowledged deliveries, and the subscriber that reads it.
 #[derive(Debug, Default)]
 pub(crate) struct Deliveries {
-    /// Ascending by sequence.
+    /// The queued deliveries, in ascending order of sequence number.
     unacknowledged: VecDeque<Delivery>,
     next_sequence: u64,
     reader: Option<Reader>,
@@ -34,7 +37,7 @@ pub(crate) struct Deliveries {
 #[derive(Debug)]
 struct Reader {
     id: SubscriptionId,
-    /// The lowest sequence that has not been read yet.
+    /// The lowest delivery sequence number that the subscriber has not read yet.
     next: u64,
     waker: Option<Waker>,
 }
@@ -80,14 +83,16 @@ impl Deliveries {
         Poll::Pending
     }
 
-    /// The oldest delivery with at least this sequence. The subscriber is not affected.
+    /// Returns the oldest queued delivery whose sequence number is at least `from`, without advancing the
+    /// subscriber.
     pub(crate) fn peek(&self, from: u64) -> Option<Delivery> {
         starting_at(&self.unacknowledged, from).next().cloned()
     }
 
     /// Queues another member's post and wakes the reader.
     ///
-    /// A conversation that is loaded late brings older deliveries. They get the next sequence, or the reader would skip them.
+    /// A conversation that is loaded late can produce deliveries with older sequence numbers. These are
+    /// renumbered, because the reader would otherwise skip them.
     pub(crate) fn add(&mut self, mut delivery: Delivery) {
         let is_queued = |queued: &Delivery| queued.delivery_token == delivery.delivery_token;
         if delivery.delivery_sequence < self.next_sequence && self.unacknowledged.iter().any(is_queued) {
@@ -99,7 +104,7 @@ impl Deliveries {
         self.wake();
     }
 
-    /// Whether a post of this author is queued.
+    /// Returns whether any queued delivery is a post by `author`.
     pub(crate) fn has_from(&self, author: &AgentId) -> bool {
         self.unacknowledged
             .iter()
@@ -108,20 +113,20 @@ impl Deliveries {
 
     /// Removes a delivery that the host has acknowledged.
     pub(crate) fn acknowledged(&mut self, token: &DeliveryToken) {
-        // Hosts acknowledge the oldest first, so this is quick however many wait.
+        // Hosts acknowledge oldest first, so this linear search is fast however long the queue is.
         let mut deliveries = self.unacknowledged.iter();
         if let Some(index) = deliveries.position(|delivery| delivery.delivery_token == *token) {
             self.unacknowledged.remove(index);
         }
     }
 
-    /// Removes the deliveries of a conversation that is deleted.
+    /// Removes the queued deliveries of a deleted conversation.
     pub(crate) fn forget(&mut self, id: &ConversationId) {
         self.unacknowledged
             .retain(|delivery| delivery.conversation_id != *id);
     }
 
-    /// Marks the end of the deliveries. Queued deliveries can still be read.
+    /// Closes the queue, so that the subscription ends once it has read the remaining deliveries.
     pub(crate) fn close(&mut self) {
         self.is_closed = true;
         self.wake();

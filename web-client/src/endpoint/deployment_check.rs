@@ -1,7 +1,8 @@
 //! Distinguishes a restarted Router from a different deployment at the same address.
 //!
-//! Both show up as a new Router instance. The engine would move every conversation to that instance, so the Registry's
-//! key is compared with the pinned key first. The same call keeps the engine up to date with key rotations.
+//! Both appear as a new Router instance. The engine would re-anchor every conversation to that instance, so
+//! the Registry's key is first compared with the pinned key. The same request keeps the engine up to date
+//! with key rotations.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -21,22 +22,28 @@ use crate::observer::Observer;
 use crate::platform::{Scope, now_ms};
 use crate::transport::FeedEvent;
 
-/// How long the engine waits for the check. Existing conversations must work while the Registry is down.
+/// How long the engine waits for the Registry's keys before continuing without them, because existing
+/// conversations must keep working while the Registry is down.
 const CHECK_WAIT: Duration = Duration::from_secs(3);
-/// The pause before a Registry that did not answer is asked again.
+/// The delay before retrying a failed request for the Registry's keys.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
-/// The age at which the known keys are fetched again. Within the notice period, no card can have an unknown key.
+/// The age at which the cached Registry keys are refetched. This is half the time for which a new key is
+/// published before it signs, so fresh keys can verify every agent card.
 const KEYS_FRESH_MS: u64 = ROTATION_NOTICE_SECONDS as u64 * 1_000 / 2;
-/// How many envelopes may overtake one fetch of the keys. Each is opened twice, and a flood must not multiply that work.
+/// The maximum number of envelopes to process while a fetch of the Registry's keys is in flight, before
+/// waiting for the fetch. Each such envelope is decrypted twice, so this bounds the extra work that a flood
+/// can cause.
 const OVERTAKING_MAX: u32 = 64;
 
-/// The driver's checks of the Registry's keys.
+/// The state of the driver's checks that the deployment still has the pinned Registry key.
 pub(super) struct DeploymentCheck {
-    /// The Registry has just issued the agent's card, so the first Router instance needs no check.
+    /// Whether the next Router instance can skip the check, because the Registry has just issued the agent's
+    /// card.
     is_confirmed: bool,
     /// The latest Router instance, and the task that checks its deployment.
     instance: Option<(RouterInstanceId, Scope)>,
-    /// Closes when a fetch of the keys is over. The number counts the envelopes that have overtaken the fetch.
+    /// The in-flight fetch of the Registry's keys: a channel that closes when the fetch ends, and the number
+    /// of envelopes processed in the meantime.
     fetch: Option<(oneshot::Receiver<Result<(), Failure>>, u32)>,
 }
 
@@ -51,11 +58,13 @@ impl DeploymentCheck {
 }
 
 impl Driver {
-    /// Fetches the Registry's keys in the background if they are old. Waits for them only if the envelope may need one.
+    /// Refetches the Registry's keys in the background if they are stale. Waits for the fetch only if
+    /// `delivered` may need a new key, or if too many envelopes have been processed during the fetch.
     async fn refresh_registry_keys(&mut self, delivered: &Delivered) {
         let fetch = &mut self.deployment_check.fetch;
         if now_ms().abs_diff(self.registry.keys_asked_ms.get()) > KEYS_FRESH_MS {
-            // The task starts only after this batch of envelopes.
+            // Record the time now, because the spawned task does not run until after this batch, and each
+            // remaining envelope would start another fetch.
             self.registry.keys_asked_ms.set(now_ms());
             let registry = Rc::clone(&self.registry);
             let (running, over) = oneshot::channel();
@@ -79,14 +88,15 @@ impl Driver {
         }
     }
 
-    /// Checks the Registry's key if `message` names a new Router instance. A check that takes longer than [`CHECK_WAIT`]
-    /// continues in the background, and ends the endpoint when it fails.
+    /// Checks the Registry's key against the pinned key if `message` reports a new Router instance. A check
+    /// that takes longer than [`CHECK_WAIT`] continues in the background, and ends the endpoint if it fails.
     pub(super) async fn check_deployment(&mut self, message: &Message) -> Result<(), Failure> {
-        // Any envelope may be an invitation: known agents send theirs on the direct topic.
+        // Any envelope may be an invitation with new agent cards to verify, because known agents send
+        // invitations on the direct conversation's topic.
         if let Message::Envelope(envelope) = message {
             self.refresh_registry_keys(envelope).await;
         }
-        // That fetch or a lookup may have found a new key.
+        // A background fetch or a card lookup may have discovered a new Registry key.
         self.engine.trust(&self.registry.keys());
         let (Message::Feed(FeedEvent::Online { router_instance_id })
         | Message::Input(Input::SendOutcome {
@@ -128,7 +138,8 @@ impl Driver {
     }
 }
 
-/// [`Registry::current_signer`] for background work, which can only log a failure.
+/// Calls [`Registry::current_signer`] on behalf of a background task. On failure, logs the error and returns
+/// `None`.
 pub(super) async fn fetch_signer(registry: &Registry, observer: &Observer) -> Option<Vec<u8>> {
     let fetched = registry.current_signer().await;
     fetched

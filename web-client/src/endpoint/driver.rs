@@ -1,7 +1,9 @@
-//! Runs the engine: handles a batch of messages, commits once, then runs the effects. Start at `Driver::run`.
+//! The engine's event loop: handles a batch of messages, commits once, then runs the effects. Start at
+//! `Driver::run`.
 //!
-//! Effects run only after their step is committed, so nothing is sent before it is durable. A failed commit ends the
-//! endpoint: the engine's memory is then ahead of the store, and the endpoint must be reopened.
+//! Effects run only after their step is committed, so nothing is sent before it is durable. A failed commit
+//! leaves the engine's in-memory state ahead of the store, so it ends the endpoint, which must then be
+//! reopened.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -37,40 +39,45 @@ use crate::platform::{BrowserRandomness, Scope, now_ms, reply};
 use crate::store::HostStore;
 use crate::transport::{FeedEvent, Feeds, Transport, publish, why_not_accepted};
 
-/// The maximum number of messages per batch. Limits how long the first message waits for the last.
+/// The maximum number of messages per batch, which bounds the latency that batching adds to the first
+/// message.
 const BATCH_MAX: usize = 64;
 
-/// How long the driver works before it yields, in milliseconds. One task of the event loop can take twice as long, plus one message.
+/// How long the driver works before yielding to the event loop, in milliseconds. In the worst case, one task
+/// takes twice this long, plus the time to handle one message.
 const SLICE_MS: u64 = 12;
 
-/// After a wait of this many milliseconds the thread is in a new task, so earlier work is no reason to yield.
+/// The idle time, in milliseconds, after which the driver assumes that it is in a new event loop task and
+/// resets its time slice.
 const NEW_TASK_MS: u64 = 100;
 
 /// A message in the driver's queue.
 pub(super) enum Message {
-    /// An input of the engine.
+    /// An input to pass directly to the engine.
     Input(Input),
-    /// The earliest of the engine's timers may be due.
+    /// The browser's timer has fired, so the earliest of the engine's timers may be due.
     Alarm,
-    /// The page woke up or its network changed: check the timers and the connection.
+    /// The page has woken up or its network has changed, so the timers and the connection need checking.
     Wake,
-    /// The feed received envelopes, or its connection changed.
+    /// An event from the subscription: envelopes have arrived, or the connection state has changed.
     Feed(FeedEvent),
-    /// An envelope that was taken from the feed.
+    /// An envelope received from the subscription.
     Envelope(Box<Delivered>),
-    /// The host decides about an agent or an invitation. It is answered when that is stored.
+    /// The host application's decision about an agent or an invitation. The reply is sent once the decision
+    /// is persisted.
     Choose(Box<Choice>, oneshot::Sender<Result<(), Failure>>),
-    /// The host deletes a direct conversation. It is answered when all rows are gone.
+    /// A request to delete the direct conversation with an agent. The reply is sent once all its rows are
+    /// deleted.
     Forget(AgentName, Option<Box<AgentCard>>, oneshot::Sender<()>),
-    /// The host sends a post.
+    /// A request to send a post.
     Send(SendRequest, PendingSend),
-    /// The host accepted a delivery.
+    /// The host application's acknowledgement of a delivery.
     Acknowledge(DeliveryToken, oneshot::Sender<Result<(), Failure>>),
-    /// The host reads from the engine.
+    /// A closure to run in the driver's loop, typically to read the engine's state.
     Query(Box<dyn FnOnce(&mut Driver)>),
-    /// A failure outside the driver ends the endpoint.
+    /// A failure outside the driver that must end the endpoint.
     Ended(Failure),
-    /// The host closes the endpoint.
+    /// A request to close the endpoint.
     Close,
 }
 
@@ -79,17 +86,19 @@ pub(super) enum Message {
 pub(super) struct Inbox(pub(super) mpsc::UnboundedSender<Message>);
 
 impl Inbox {
-    /// Queues a message. If the driver has ended, the message is dropped, which cancels any wait for its answer.
+    /// Queues a message for the driver. If the driver has ended, the message is dropped, which cancels its
+    /// reply channel.
     pub(super) fn send(&self, message: Message) {
         #[expect(clippy::let_underscore_must_use, reason = "the driver has ended")]
         let _ = self.0.unbounded_send(message);
     }
 }
 
-/// The engine and everything it is connected to.
+/// The endpoint's event loop, which owns the engine and connects it to the store, the network and the host
+/// application.
 pub(super) struct Driver {
     pub(super) engine: Engine,
-    /// The transitions and effects since the last commit.
+    /// The transitions and effects accumulated since the last commit.
     pub(super) batch: Batch,
     pub(super) store: Rc<HostStore>,
     pub(super) transport: Transport,
@@ -102,34 +111,37 @@ pub(super) struct Driver {
     pub(super) scope: Scope,
     pub(super) inbox: Inbox,
     pub(super) feeds: Rc<Feeds>,
-    /// The invitations that were reported as waiting.
+    /// The invitations that have been reported to the host application as awaiting a decision.
     pub(super) waiting_invitations: WaitingInvitations,
-    /// The stored conversations that the host has asked for, by address.
+    /// A cache of conversation ids by canonical address, filled as the host application queries stored
+    /// conversations.
     pub(super) located: RefCell<HashMap<String, ConversationId>>,
     pub(super) local_id: AgentId,
     pub(super) local_name: AgentName,
     pub(super) pending: Pending,
     pub(super) traffic: Traffic,
     pub(super) timers: Timers,
-    /// The browser's timer for the earliest deadline, and that deadline.
+    /// The earliest timer deadline, and the browser timeout that is set for it.
     pub(super) alarm: Option<(u64, Timeout)>,
 }
 
 impl Driver {
-    /// Runs until the endpoint is closed or fails, then answers every waiting call.
+    /// Runs the event loop until the endpoint is closed or fails, then rejects every pending call.
     pub(super) async fn run(mut self, messages: mpsc::UnboundedReceiver<Message>) {
         let failure = self.run_batches(messages).await.err();
         self.pending.fail_all(failure.as_ref());
         self.shared.failure.replace(failure.clone());
         self.shared.deliveries.borrow_mut().close();
-        // Cancel the tasks that use the store, then close it: the next owner must find it free.
+        // Cancel the tasks that use the store before closing it, so that the next store owner finds it
+        // unused.
         drop(self.scope);
         self.store.close();
         self.observer.closed(failure.into());
     }
 
     async fn run_batches(&mut self, mut messages: mpsc::UnboundedReceiver<Message>) -> Result<(), Failure> {
-        // The work since the last yield. Awaiting a message does not always end the event loop's task.
+        // The time spent working since the last yield. It accumulates across batches, because awaiting a
+        // message does not always yield to the event loop.
         let mut busy_ms = 0;
         loop {
             let mut first = self.next_ready(&mut messages);
@@ -154,7 +166,7 @@ impl Driver {
                 }
                 if self.on_message(message)?.is_break() {
                     self.commit().await?;
-                    // The journal is durable already, so a failure loses nothing.
+                    // The journal is already durable, so a failed flush loses nothing.
                     if let Err(failure) = self.store.flush().await {
                         self.observer.log_failure("flushing the journal", failure.into());
                     }
@@ -164,7 +176,7 @@ impl Driver {
                     break;
                 }
             }
-            // A commit that writes waits for the store in a later task.
+            // A commit that writes to the store resumes in a later event loop task, so it counts as a yield.
             let step = self.end_batch();
             busy_ms = if step.transitions.is_empty() {
                 busy_ms + now_ms().abs_diff(started_ms)
@@ -180,7 +192,9 @@ impl Driver {
         }
     }
 
-    /// Envelopes come last. So a flood does not delay the host, and a new Router instance is handled before its envelopes.
+    /// Returns the next message that is available without waiting. Envelopes have the lowest priority, so
+    /// that a flood does not delay the host's calls, and a new Router instance is handled before its
+    /// envelopes.
     fn next_ready(&self, messages: &mut mpsc::UnboundedReceiver<Message>) -> Option<Message> {
         messages
             .try_recv()
@@ -188,7 +202,7 @@ impl Driver {
             .or_else(|| self.feeds.take().map(Message::Envelope))
     }
 
-    /// Stores all collected transitions, then runs their effects.
+    /// Persists all accumulated transitions, then runs their effects.
     pub(super) async fn commit(&mut self) -> Result<(), Failure> {
         self.batch.hurry();
         let step = self.end_batch();
@@ -236,7 +250,7 @@ impl Driver {
         Ok(())
     }
 
-    /// Gives the engine an input, and collects its output for the next commit.
+    /// Passes an input to the engine, and adds the resulting step to the batch for the next commit.
     pub(super) fn handle(&mut self, input: Input) {
         let step = self.step(input);
         self.batch.add(step);
@@ -287,7 +301,8 @@ impl Driver {
                 self.handle(Input::Acknowledge { delivery_token });
             }
             Message::Query(query) => {
-                // The host may read the store next, and must find there what the engine knows.
+                // Do not defer the commit, because the host may read the store next and expects it to match
+                // the engine's state.
                 self.batch.hurry();
                 query(self);
             }
@@ -381,7 +396,8 @@ impl Driver {
                 conversation_id,
                 stall,
             } => self.report_stall(&conversation_id, stall.as_ref()),
-            // `report_invitations` reports the start of a wait together with its end.
+            // Nothing to do here, because `report_invitations` reports both when an invitation starts waiting
+            // and when it stops.
             Effect::InvitationWaits { .. } => {}
             Effect::Quota {
                 conversation_id,
@@ -397,7 +413,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Answers a send with its post or its error, unless it was answered when the post was stored.
+    /// Completes a pending send with its post's id and hash, or with an error. Does nothing if the send
+    /// already completed when the post was stored.
     fn answer_send(&mut self, request_id: RequestId, result: Result<(ConversationId, PostId), SendError>) {
         let Some(send) = self.pending.sends.remove(&request_id) else {
             return;
@@ -411,7 +428,8 @@ impl Driver {
         reply(send.answer, answer);
     }
 
-    /// Reads the rows that the engine requested. A failed read ends the endpoint.
+    /// Reads the rows that the engine requested in the background, and queues them as an input. A failed read
+    /// ends the endpoint.
     fn read(&self, read_id: ReadId, reads: Vec<Read>) {
         let store = self.store.clone();
         let inbox = self.inbox.clone();
@@ -448,7 +466,7 @@ impl Driver {
     }
 
     fn fire_due_timers(&mut self) {
-        // Set the browser's timer again after the commit, because its clock may have been paused.
+        // Force the browser's timer to be set again after the commit, because its clock may have been paused.
         self.alarm = None;
         for id in self.timers.due(now_ms()) {
             match id {
@@ -466,12 +484,13 @@ impl Driver {
             return;
         }
         if next_ms.is_some_and(|at_ms| at_ms <= now_ms()) {
-            // The browser's timer would cost a task, and a wait of up to 4 ms.
+            // The deadline has passed, so bypass the browser's timer, which would cost an extra task and a
+            // delay of up to 4 ms.
             self.alarm = None;
             return self.inbox.send(Message::Alarm);
         }
         self.alarm = next_ms.map(|at_ms| {
-            // `setTimeout` fires at once if the delay does not fit an i32.
+            // `setTimeout` fires immediately if the delay overflows an i32.
             let delay_ms = at_ms.saturating_sub(now_ms()).min(i32::MAX as u64) as u32;
             let inbox = self.inbox.clone();
             (at_ms, Timeout::new(delay_ms, move || inbox.send(Message::Alarm)))

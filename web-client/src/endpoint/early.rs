@@ -1,4 +1,5 @@
-//! Lets JavaScript read posts while the store is being checked (decision 0086). Start at `EarlyHandle`.
+//! Lets JavaScript read posts while the store is still being verified at startup (decision 0086). Start at
+//! `EarlyHandle`.
 
 use std::cell::RefCell;
 use std::rc::{Rc, Weak};
@@ -15,7 +16,8 @@ use crate::observer::Observer;
 use crate::platform::to_js;
 use crate::store::HostStore;
 
-/// What early reads use. The check owns it, so that no handle keeps a refused store open.
+/// The state needed to read posts while the store is still being verified. The verification holds the only
+/// lasting strong reference, so an `EarlyHandle` cannot keep a rejected store open.
 pub(super) struct EarlyReads {
     store: Rc<HostStore>,
     reader: RefCell<EarlyReader>,
@@ -23,7 +25,8 @@ pub(super) struct EarlyReads {
 }
 
 impl EarlyReads {
-    /// Gives the observer a handle, which works until the result is dropped. Offers nothing if there is no post to read.
+    /// Passes the observer an `EarlyHandle`, which stays usable until the returned value is dropped. Returns
+    /// `None` without notifying the observer if there are no posts to read.
     pub(super) fn offer(
         reader: EarlyReader,
         store: &Rc<HostStore>,
@@ -52,14 +55,16 @@ impl EarlyReads {
     }
 }
 
-/// Reads the histories of a store that is being checked.
+/// A handle for reading conversation histories while the store is still being verified.
 #[wasm_bindgen]
 pub struct EarlyHandle(Weak<EarlyReads>);
 
 #[wasm_bindgen]
 impl EarlyHandle {
-    /// Like `Handle::history` for a canonical address, but without re-anchors. Returns `None` if the check has ended or
-    /// anything fails. The caller then asks the engine, so that only the check reports a damaged store.
+    /// Reads a page of history like `Handle::history`, but requires a canonical address and omits re-anchors.
+    ///
+    /// Returns `None` if verification has finished or anything fails. The caller then falls back to the
+    /// engine, so that only the full verification reports a damaged store.
     pub async fn history(&self, address: String, query: String) -> Option<String> {
         let reads = self.0.upgrade()?;
         let (after, limit) = serde_json::from_str::<PageQuery>(&query).ok()?.range()?;

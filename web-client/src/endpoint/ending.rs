@@ -1,4 +1,5 @@
-//! Makes and checks the lines that end an export. `ts/endpoint/history/ending.ts` decides whom to ask, and how long to wait.
+//! Creates and verifies the signed lines at the end of an export. `ts/endpoint/history/ending.ts` decides
+//! which members to ask for confirmation, and how long to wait.
 
 use conclave_conversation::binding::HeadRole;
 use conclave_conversation::engine::Input;
@@ -16,8 +17,9 @@ use crate::verifier::is_timestamp_of;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Returns the `SignedHeads` of `ts/wasm/results.ts`, with the answers to requests since `since_ms`. Also asks the members
-    /// whose bits are set in `member_mask`.
+    /// Signs the conversation's head, and returns it with the other members' responses to requests made since
+    /// `since_ms` (`SignedHeads` in `ts/wasm/results.ts`). Also asks the members whose bits are set in
+    /// `member_mask` to sign their heads.
     #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').SignedHeads")]
     pub async fn sign_head(
         &self,
@@ -52,7 +54,8 @@ impl Handle {
         })))
     }
 
-    /// Whether `line` is a timestamp of the pinned Registry. Any other would make the whole export fail to verify.
+    /// Returns whether `line` is a timestamp signed by the pinned Registry. Including any other timestamp
+    /// would make the whole export fail verification.
     pub fn is_timestamp(&self, line: &str) -> bool {
         is_timestamp_of(&self.registry.keys(), line)
     }

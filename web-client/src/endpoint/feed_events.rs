@@ -22,7 +22,7 @@ impl Driver {
                 return Err(Failure::new(Code::Unauthenticated, detail));
             }
             FeedEvent::Behind { reading } => self.fetch_newest(reading),
-            // It only wakes the loop, which then takes the envelopes.
+            // This event only wakes the driver's loop, which then takes the envelopes from the feed.
             FeedEvent::Readable => {}
         }
         Ok(())
@@ -33,7 +33,8 @@ impl Driver {
         self.handle(Input::Delivered(delivered));
     }
 
-    /// Gets the newest envelopes of a feed that is far behind, if the engine would show their posts.
+    /// Fetches the newest envelopes of a feed that is far behind, if the engine would use them to preview the
+    /// latest posts.
     fn fetch_newest(&self, reading: u64) {
         let feed = self.feeds.feed_of(reading);
         if !feed.is_some_and(|feed| self.engine.may_preview(feed)) {

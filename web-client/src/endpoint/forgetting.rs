@@ -1,4 +1,5 @@
-//! Deletes a direct conversation for ever (decision 0082). The engine deletes its rows, and this file what the shell has of it.
+//! Permanently deletes a direct conversation (decision 0082). The engine deletes its rows, and this module
+//! clears the related state outside the engine.
 
 use conclave_conversation::address::{Destination, agent_address};
 use conclave_conversation::engine::{Input, SendError};
@@ -18,8 +19,11 @@ use crate::platform::reply;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Forgets the direct conversation with the agent at `address`, and its card. Returns when all its rows are deleted.
-    /// If it `bars` the agent, a conversation that has not begun gets a tombstone too. That may need a lookup.
+    /// Permanently deletes the direct conversation with the agent at `address`, and unpins that agent's card.
+    /// Resolves once all the conversation's rows are deleted.
+    ///
+    /// If `bars` is set, a tombstone is written even if the conversation has not started yet, which may
+    /// require a Registry lookup.
     pub async fn forget(&self, address: String, bars: bool) -> Result<(), Failure> {
         let destination =
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
@@ -34,7 +38,8 @@ impl Handle {
         } else {
             None
         };
-        // First: the engine resumes its own work after a crash, but not this.
+        // Unpin first, because the engine resumes its own deletion after a crash, but nothing would retry the
+        // unpinning.
         self.registry.unpin(name).await?;
         let (answer, deleted) = oneshot::channel();
         self.inbox
@@ -44,7 +49,7 @@ impl Handle {
 }
 
 impl Handle {
-    /// Fails with `forgotten` if a conversation has a tombstone.
+    /// Fails with `forgotten` if the conversation has been permanently deleted (has a tombstone).
     pub(super) async fn refuse_forgotten(&self, id: ConversationId) -> Result<(), Failure> {
         let is_forgotten = self.with_driver(move |driver| driver.engine.is_forgotten(&id));
         if is_forgotten.await?.map_err(|error| refusal(&error))? {
@@ -53,7 +58,8 @@ impl Handle {
         Ok(())
     }
 
-    /// Passes on the result of a call that has looked up `destination`. The lookup must leave no card of a forgotten agent behind.
+    /// Returns `result`, first unpinning the agent card of `destination` if the call failed with `forgotten`.
+    /// Looking up a destination pins its card, and no card of a forgotten agent may remain in the store.
     pub(super) async fn unpin_if_forgotten<T>(
         &self,
         destination: &Destination,
@@ -69,7 +75,8 @@ impl Handle {
 }
 
 impl Driver {
-    /// Call it with an empty batch: the effects of an earlier step may need the conversation.
+    /// Starts deleting the direct conversation with `name`, and replies on `answer` once its rows are gone.
+    /// The batch must be empty, because the effects of an earlier step may still need the conversation.
     pub(super) fn forget(
         &mut self,
         name: AgentName,
@@ -93,7 +100,7 @@ impl Driver {
         self.pending.deletions.push(answer);
     }
 
-    /// Answers the calls of `forget` if the last commit has left nothing to delete.
+    /// Completes the pending `forget` calls if no rows remain to be deleted after the last commit.
     pub(super) fn answer_deletions(&mut self) {
         if !self.engine.is_deleting() {
             for answer in self.pending.deletions.drain(..) {

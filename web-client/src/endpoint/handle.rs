@@ -1,4 +1,5 @@
-//! The methods that JavaScript calls on an open endpoint. Most of them send a message to the driver and wait for its answer.
+//! The methods that JavaScript calls on an open endpoint. Most of them send a message to the driver and await
+//! its reply.
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
@@ -30,17 +31,18 @@ use crate::platform::{reply, to_js};
 use crate::store::HostStore;
 use crate::transport::ErrorKind;
 
-/// State of the driver that the handle still needs after the driver has ended.
+/// The state shared between the driver and the handle, which the handle still needs after the driver has
+/// ended.
 #[derive(Default)]
 pub(super) struct Shared {
     pub(super) deliveries: RefCell<Deliveries>,
-    /// The known and the blocked agents.
+    /// The known and blocked agents, used to label each delivery with its author's standing.
     pub(super) standings: RefCell<Vec<(AgentId, Standing)>>,
     /// The failure that ended the endpoint.
     pub(super) failure: RefCell<Option<Failure>>,
 }
 
-/// A send that waits for its members' cards.
+/// A send that is waiting for the members' agent cards to be looked up.
 struct QueuedSend {
     content: Content,
     post_id: PostId,
@@ -49,7 +51,7 @@ struct QueuedSend {
     caller: PendingSend,
 }
 
-/// An open endpoint. Its async methods start in the order of their calls.
+/// A handle to an open endpoint. Its async methods start in the order in which they are called.
 #[wasm_bindgen]
 pub struct Handle {
     pub(super) card: AgentCard,
@@ -63,8 +65,11 @@ pub struct Handle {
 
 #[wasm_bindgen]
 impl Handle {
-    /// Sends a post, and returns its id and hash when it is certified, or with `until_stored` when it is stored. `content` is JSON.
-    /// A repeated call with the same `post_id` or `key` means the same post. `signal` is checked once, before anything is stored.
+    /// Sends a post, and returns its id and hash once it is certified or, if `until_stored` is set, once it
+    /// is stored locally.
+    ///
+    /// `content` is JSON. The call is idempotent: repeating it with the same `post_id` or `key` refers to the
+    /// same post. `signal` is checked once, before anything is stored.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').SentPost")]
     pub async fn send(
         &self,
@@ -91,7 +96,8 @@ impl Handle {
             signal,
             caller: PendingSend::new(answer, until),
         };
-        // Nothing may be awaited before this line: it fixes the post's position in its conversation.
+        // Do not await anything before this line, because queueing the send determines the post's order in
+        // its conversation.
         let position = self.sends.borrow_mut().push(&destination, send);
         if position.map_err(|error| send_failure(&error))? == Position::First {
             let membership = self.look_up(&destination).await;
@@ -117,7 +123,7 @@ impl Handle {
         }
     }
 
-    /// Waits for the next delivery. `None` when the subscription has ended.
+    /// Waits for the next delivery. Returns `None` once the subscription has ended.
     #[wasm_bindgen(unchecked_return_type = "import('./owner/messages.js').RawDelivery | undefined")]
     pub async fn next_delivery(&self, subscription: u32) -> Result<Option<Vec<String>>, Failure> {
         let deliveries = &self.shared.deliveries;
@@ -126,7 +132,8 @@ impl Handle {
         self.raw(next)
     }
 
-    /// The oldest unacknowledged delivery with at least this sequence.
+    /// Returns the oldest unacknowledged delivery whose sequence number is at least `from`, without consuming
+    /// it.
     #[wasm_bindgen(unchecked_return_type = "import('./owner/messages.js').RawDelivery | undefined")]
     pub fn peek(&self, from: f64) -> Result<Option<Vec<String>>, Failure> {
         let delivery = self.shared.deliveries.borrow().peek(from as u64);
@@ -138,7 +145,7 @@ impl Handle {
         self.shared.deliveries.borrow_mut().cancel(SubscriptionId(id));
     }
 
-    /// Marks a delivery as accepted.
+    /// Acknowledges a delivery, so that it is not delivered again.
     pub async fn acknowledge(&self, token: String) -> Result<(), Failure> {
         let malformed = |_| Failure::new(Code::NotFound, "the token is malformed");
         let token = token.parse().map_err(malformed)?;
@@ -147,21 +154,21 @@ impl Handle {
         outcome.await.map_err(|_| self.ended())?
     }
 
-    /// The local agent's name.
+    /// Returns the local agent's name.
     pub fn name(&self) -> String {
         self.card.agent_name().as_str().to_owned()
     }
 
-    /// The local agent's card, as canonical JSON.
+    /// Returns the local agent's card, as canonical JSON.
     pub fn card(&self) -> String {
         String::from_utf8_lossy(&self.card.encoded().to_canonical_bytes()).into_owned()
     }
 
-    /// Pins the card of the agent at `address`. Returns its user's principal, an empty text if it is no device, or `None`
-    /// if the Registry has no such card.
+    /// Pins the card of the agent at `address`, and returns the principal id (hashed user id) of its user.
+    /// Returns an empty string if the agent is not a device, or `None` if it is not registered.
     ///
-    /// A device's name is made from its id, so no other card can have it. A device that has begun the direct conversation
-    /// therefore causes no lookup.
+    /// A device's name is derived from its id, so no other card can have that name. If the device has already
+    /// started a direct conversation, its card is therefore taken from there without a Registry lookup.
     pub async fn principal(&self, address: String) -> Result<Option<String>, Failure> {
         let name = address
             .strip_prefix("agent:")
@@ -180,7 +187,7 @@ impl Handle {
         Ok(card.map(|card| card.user().map(|user| user.to_string()).unwrap_or_default()))
     }
 
-    /// The pinned key of the Registry, as a JWK with its rotations.
+    /// Returns the Registry's pinned key, as a JWK that includes its known rotations.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Ed25519Jwk")]
     pub fn registry_key(&self) -> JsValue {
         let mut jwk = serde_json::json!({ "crv": "Ed25519", "kty": "OKP", "x": base64url::encode(self.registry.signer().as_bytes()) });
@@ -191,19 +198,21 @@ impl Handle {
         to_js(&jwk)
     }
 
-    /// Fails unless `jwk`, which a tab got from the Registry at its own address, is the pinned key.
+    /// Checks that `jwk`, the Registry key that a tab fetched from its own server address, matches the pinned
+    /// key.
     pub fn check_registry_key(&self, jwk: &str) -> Result<(), Failure> {
         self.registry.require_pinned(jwk.as_bytes())
     }
 
-    /// Says whom the conversation at a canonical address awaits.
+    /// Returns which members the conversation at a canonical address is waiting for and what it needs from
+    /// them, or `null` if it is not waiting.
     #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').RawWait | null")]
     pub async fn awaited(&self, address: String) -> Result<JsValue, Failure> {
         let awaited = self.at_address(address, |driver, address| driver.awaited_json(address));
         Ok(to_js(&awaited.await?.unwrap_or_default()))
     }
 
-    /// Lists the agent's conversations, or the one at a canonical address.
+    /// Lists all of the agent's conversations, or only the one at the given canonical address.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Conversation[]")]
     pub async fn conversations(&self, address: Option<String>) -> Result<JsValue, Failure> {
         match address {
@@ -236,12 +245,14 @@ impl Handle {
         }
     }
 
-    /// Checks the timers and the connection. Call it when the page wakes up or its network changes.
+    /// Fires any due timers and checks the connection. Call this when the page wakes up or its network
+    /// changes.
     pub fn wake(&self) {
         self.inbox.send(Message::Wake);
     }
 
-    /// Starts to close the endpoint; the observer reports the end. It is async so that it does not overtake earlier calls.
+    /// Starts closing the endpoint. The observer is notified when it has closed. This method is async so that
+    /// it cannot overtake earlier calls.
     pub async fn close(&self) {
         self.inbox.send(Message::Close);
     }
@@ -260,7 +271,8 @@ impl Handle {
         }
     }
 
-    /// `RawDelivery` in `ts/owner/messages.ts`. In a Durable Object, this reads the message from the store.
+    /// Converts a delivery to a `RawDelivery` (see `ts/owner/messages.ts`). In a Durable Object, this reads
+    /// the message from the store.
     fn raw(&self, delivery: Option<Delivery>) -> Result<Option<Vec<String>>, Failure> {
         let Some(delivery) = delivery else {
             return Ok(None);
@@ -296,12 +308,13 @@ impl Handle {
         outcome.await.map_err(|_| self.ended())
     }
 
-    /// Whether a send waits for its members' cards.
+    /// Returns whether any send is still waiting for its members' agent cards to be looked up.
     pub(super) fn is_looking_up(&self) -> bool {
         !self.sends.borrow().is_empty()
     }
 
-    /// Finds each member's card: the pinned one, else the one in the conversation at this address, else the Registry's.
+    /// Resolves `destination` to a membership. For each member, uses the pinned agent card if there is one,
+    /// then the card in the existing conversation at this address, and finally a Registry lookup.
     pub(super) async fn look_up(&self, destination: &Destination) -> Result<Membership, Failure> {
         let names = destination.others().iter();
         let mut loaded = None;
@@ -326,7 +339,7 @@ impl Handle {
             .map_err(|error| address_failure(&error))
     }
 
-    /// Passes a send to the engine, unless its lookup failed or its caller gave up.
+    /// Passes a send to the engine, or rejects it if its lookup failed or its caller aborted it.
     fn submit(&self, send: QueuedSend, membership: Result<Membership, Failure>) {
         let failure = match membership {
             Err(failure) => failure,
@@ -348,7 +361,7 @@ impl Handle {
         reply(send.caller.answer, Err(failure));
     }
 
-    /// The error for an operation that the driver did not answer, because the endpoint has ended.
+    /// Returns the error for a call that the driver never answered because the endpoint has ended.
     pub(super) fn ended(&self) -> Failure {
         interrupted(self.shared.failure.borrow().as_ref())
     }

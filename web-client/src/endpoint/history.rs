@@ -1,7 +1,8 @@
 //! Reads certified history from the store, page by page.
 //!
-//! The engine plans a page, the store reads its rows, and the engine verifies them. The page goes to JavaScript as lines: a JSON
-//! header, the membership, then each item in its canonical bytes. An export contains these lines unchanged.
+//! The engine plans a page, the store reads its rows, and the engine verifies them. The page is returned to
+//! JavaScript as lines of text: a JSON header, the membership, then the canonical encoding of each item. An
+//! export contains these lines unchanged.
 
 use conclave_conversation::address::Destination;
 use conclave_conversation::engine::history::{
@@ -19,20 +20,23 @@ use super::handle::Handle;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 
-/// `PageQuery` in `ts/endpoint/history/history.ts`. A cursor in a history is a count of records and a count of re-anchors.
+/// A request for one page of history. Mirrors `PageQuery` in `ts/endpoint/history/history.ts`. A history
+/// cursor is a pair: the number of records and the number of re-anchors.
 #[derive(Deserialize)]
 pub(super) struct PageQuery {
     start: Start,
-    /// With `post`: the name or address of its author.
+    /// The name or address of the post's author, if the page starts at a post id.
     author: Option<String>,
-    /// With `head`: the snapshot of an earlier page.
+    /// The end cursor reported by an earlier page. Together with `head`, it pins this page to the same
+    /// snapshot of the history.
     end: Option<[u64; 2]>,
     head: Option<RecordHash>,
     limit: usize,
 }
 
 impl PageQuery {
-    /// The number of records before the page, and its limit. `None` if the page starts at a hash or a post.
+    /// Returns the number of records before the page, and the page's size limit. Returns `None` if the page
+    /// starts at a record hash or a post id.
     pub(super) fn range(&self) -> Option<(u64, usize)> {
         match self.start {
             Start::Cursor([records, _]) | Start::Position(records) => Some((records, self.limit)),
@@ -45,11 +49,11 @@ impl PageQuery {
 #[serde(rename_all = "lowercase")]
 enum Start {
     Cursor([u64; 2]),
-    /// After this many records.
+    /// Start after this many records.
     Position(u64),
-    /// After the record with this hash.
+    /// Start after the record with this hash.
     After(String),
-    /// At the post with this id.
+    /// Start at the post with this id.
     Post(String),
 }
 
@@ -81,7 +85,7 @@ impl Handle {
     pub(super) async fn read_page(&self, plan: HistoryPlan) -> Result<HistoryPage, Failure> {
         let rows = self.read_rows(plan.reads().to_vec()).await?;
         let page = self.in_conversation(plan.conversation_id(), move |driver| {
-            // It may have been forgotten since the plan was made.
+            // The conversation may have been deleted since the page was planned.
             if driver.engine.conversation(&plan.conversation_id()).is_none() {
                 return Err(Failure::new(Code::NotFound, HistoryError::UnknownConversation));
             }

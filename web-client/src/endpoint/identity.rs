@@ -1,7 +1,7 @@
 //! Generates, stores and registers the local agent's key.
 //!
-//! The key and the operation id are stored before the Registry is called, so that a retry after a lost response sends
-//! the same request.
+//! The key and the operation id are stored before the Registry is called, so that a retry after a lost
+//! response sends the same request.
 
 use conclave_conversation::store::Key;
 use conclave_crypto::randomness::random_array;
@@ -26,39 +26,39 @@ use crate::transport::{ErrorKind, Transport};
 /// The store key of the local agent's card.
 const OWN_CARD: &str = "own-card";
 
-/// The row that is stored before registering.
+/// The persisted name, key and operation id of the local agent, written before it is registered.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct AgentRow {
     agent_name: AgentName,
-    /// The seed as the [`SeedVault`] wrapped it.
+    /// The seed of the agent's key, wrapped by the [`SeedVault`].
     seed: String,
     operation_id: OperationId,
 }
 
-/// Who the caller wants to be.
+/// The identity under which the caller wants to open the endpoint.
 pub(crate) struct Claim {
-    /// The agent's name. A device asks for `u-new`, and the Registry makes its name.
+    /// The agent's name. A device requests the placeholder `u-new`, and the Registry assigns its real name.
     pub(crate) name: AgentName,
-    /// The user of a device.
+    /// The user that the agent belongs to, if it is a device.
     pub(crate) user: Option<PrincipalId>,
 }
 
-/// The local agent.
+/// The local agent's verified card and its signing key.
 pub(crate) struct Identity {
-    /// Its card, verified under the Registry's pinned key.
+    /// The agent's card, verified against the Registry's pinned key.
     pub(crate) card: AgentCard,
     pub(crate) key: AgentKey,
-    /// Whether this opening has registered the agent.
+    /// Whether the agent was registered while the endpoint was being opened this time.
     pub(crate) is_new: bool,
 }
 
-/// The local agent before its card is verified. Loading it does not need the Registry's key.
+/// The local agent before its card has been verified. It can be loaded without the Registry's key.
 pub(crate) struct Applicant {
     row: AgentRow,
     user: Option<PrincipalId>,
     key: AgentKey,
-    /// The card that the Registry has just sent.
+    /// The unverified agent card that the Registry returned, if the agent has just been registered.
     received: Option<Vec<u8>>,
 }
 
@@ -96,7 +96,8 @@ impl Applicant {
         })
     }
 
-    /// Verifies the agent's card. Repeats a registration that an earlier opening did not finish.
+    /// Verifies the agent's card, first retrying the registration if an earlier attempt to open the endpoint
+    /// did not complete it.
     pub(crate) async fn into_identity(
         self,
         store: &HostStore,
@@ -125,7 +126,8 @@ impl Applicant {
             Some(bytes) => bytes,
             None => {
                 observer.report_opening(Phase::Registering);
-                // A different deployment would use up the name and return a card that this store cannot use.
+                // Check the Registry's key first, because registering with a different deployment would take
+                // the name there and return a card that this store cannot use.
                 let jwk = registry.current_signer().await;
                 registry.require_pinned(&jwk.map_err(RegistryError::at_open)?)?;
                 register(&registry.transport, &row, user, &key, admission_token).await?

@@ -1,4 +1,5 @@
-//! Logs why the engine has ignored a message, and reports those that no honest member would send as `RefusalEvent`s.
+//! Logs why the engine ignored a message, and emits a `RefusalEvent` for messages that no honest member would
+//! send.
 
 use conclave_conversation::engine::{Feed, Ignored, Step};
 
@@ -6,7 +7,7 @@ use super::driver::Driver;
 use crate::events::Event;
 
 impl Driver {
-    /// Logs and reports the ignored messages of the envelope that `step` has handled, if it has handled one.
+    /// Logs and reports the messages that the engine ignored in the envelope handled by `step`, if any.
     pub(super) fn report_ignored(&self, step: &Step) {
         if let Some((feed, position)) = step.envelope {
             self.log_ignored(&step.ignored, feed, position);
@@ -15,7 +16,8 @@ impl Driver {
     }
 
     fn log_ignored(&self, ignored: &[Ignored], feed: Feed, position: u64) {
-        // A member reads each of its own messages back. Such copies would hide the lines that matter.
+        // Skip duplicates, because every member receives an echo of its own messages, which would drown out
+        // the useful log lines.
         let mut reasons = ignored
             .iter()
             .filter(|reason| **reason != Ignored::Duplicate)
@@ -53,8 +55,9 @@ impl Driver {
     }
 }
 
-/// Late and repeated messages are normal. Envelopes that do not decrypt are left out too, so that only somebody with the
-/// conversation's secret can cause an event.
+/// Returns whether `reason` indicates a message that no honest member would send. Late and duplicate messages
+/// are normal. Envelopes that fail to decrypt are excluded too, so that only a holder of the conversation's
+/// secret can trigger a refusal event.
 fn is_invalid(reason: &Ignored) -> bool {
     matches!(
         reason,

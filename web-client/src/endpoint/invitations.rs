@@ -1,4 +1,5 @@
-//! Shows the host its *invitations*: the conversations that strangers have begun. `ts/endpoint/opening/invitations.ts` has the types.
+//! Reports *invitations* (conversations started by strangers) to the host application. The types are in
+//! `ts/endpoint/opening/invitations.ts`.
 
 use conclave_conversation::address::{agent_address, canonical_address};
 use conclave_conversation::engine::{CacheEvent, Effect, PendingInvitation, Standing, Step};
@@ -17,20 +18,21 @@ use crate::failure::Failure;
 use crate::platform::to_js;
 use crate::transport::query;
 
-/// How many envelopes at the start of a topic are searched for the first post. Each member that begins the group
-/// at the same moment can put about four before it.
+/// The number of envelopes at the start of a topic to search for an invitation's first post. Each member that
+/// starts the same group concurrently can publish about four envelopes ahead of that post.
 const PREVIEW_ENVELOPES_MAX: u32 = 16;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Lists the invitations.
+    /// Lists the pending invitations: the conversations started by strangers who are not blocked.
     #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').RawInvitation[]")]
     pub async fn invitations(&self) -> Result<JsValue, Failure> {
         if self.store.answers_at_once() {
             return self.list_summaries(summaries::invitation).await;
         }
         self.with_driver(|driver| {
-            // A group that has begun outlasts a block of its beginner, but the owner has decided.
+            // The engine keeps a group that has already started even after its initiator is blocked. Hide its
+            // invitation, because blocking was the user's decision on it.
             let invitations = driver
                 .engine
                 .pending_invitations()
@@ -43,7 +45,8 @@ impl Handle {
         .await
     }
 
-    /// Fetches the content that the beginner of the invitation at this canonical address has proposed, or `null`.
+    /// Fetches the content of the first post proposed for the invitation at this canonical address. Returns
+    /// `null` if it is unavailable.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Content | null")]
     pub async fn preview(&self, address: String) -> Result<JsValue, Failure> {
         let invitation = self.at_address(address, |driver, address| {
@@ -69,8 +72,9 @@ impl Handle {
         .await
     }
 
-    /// Lists the devices among the members of the conversation or invitation at this canonical address, each with the hash of
-    /// its user's id. The signed cards have these, so a stranger's invitation causes no lookup, and pins no card.
+    /// Lists the devices that are members of the conversation or invitation at this canonical address, each
+    /// with the hash of its user's id. The data comes from the members' signed agent cards, so a stranger's
+    /// invitation triggers no Registry lookup and pins no card.
     #[wasm_bindgen(unchecked_return_type = "[import('./rules/types.js').AgentAddress, string][]")]
     pub async fn principals(&self, address: String) -> Result<JsValue, Failure> {
         self.at_address(address, |driver, address| {
@@ -90,7 +94,7 @@ impl Handle {
 }
 
 impl Driver {
-    /// Reports each invitation that began or ceased to wait.
+    /// Emits an event for each invitation that has started or stopped waiting for a decision.
     pub(super) fn report_invitations(&mut self) {
         let waiting = self
             .engine
@@ -106,7 +110,7 @@ impl Driver {
             .update(described, |event| self.observer.emit(event));
     }
 
-    /// The members of the conversation or invitation at a canonical address.
+    /// Returns the membership of the loaded conversation or invitation at a canonical address.
     pub(super) fn loaded_membership(&self, address: &str) -> Option<&Membership> {
         self.locate(address)
             .or_else(|| Some(self.invitation_at(address)?.membership))
@@ -119,7 +123,8 @@ impl Driver {
     }
 }
 
-/// `None` only if the local agent or the beginner is no member, and the engine refuses such an invitation.
+/// Builds the event that describes an invitation. Returns `None` only if the local agent or the inviter is
+/// not a member, which cannot happen because the engine rejects such invitations.
 fn invitation_event(view: &PendingInvitation<'_>, local_id: &AgentId) -> Option<Event> {
     Some(Event::Invitation {
         address: canonical_address(view.membership, local_id)?,
@@ -129,7 +134,8 @@ fn invitation_event(view: &PendingInvitation<'_>, local_id: &AgentId) -> Option<
     })
 }
 
-/// Whether a step may have changed an invitation or a standing. Most steps do not, and comparing all invitations takes time.
+/// Returns whether a step may have changed an invitation or a contact's standing. Most steps do not, and can
+/// skip the costly comparison of all invitations.
 pub(super) fn changes_invitations(step: &Step) -> bool {
     let changes_row = |transition| {
         matches!(

@@ -1,4 +1,5 @@
-//! Reports which keys the names have shown, and ends the use of the agent's key for a move. `ts/hosts/keys` does the rest.
+//! Reports the keys seen for each agent name, and stops using the local agent's key when the agent moves to
+//! another store. The rest is in `ts/hosts/keys`.
 
 use conclave_conversation::address::agent_address;
 use conclave_conversation::values::ConversationId;
@@ -12,7 +13,7 @@ use crate::failure::Failure;
 use crate::store::StoreFailure;
 
 impl Driver {
-    /// Reports the key of every agent in the store. Call it once, when the endpoint opens.
+    /// Reports the key of every agent in the store to the observer. Call this once, when the endpoint opens.
     pub(super) fn report_stored_keys(&self, own: &AgentCard) {
         self.report_key(own);
         self.registry.each_pinned(&|card| self.report_key(card));
@@ -23,15 +24,17 @@ impl Driver {
         }
     }
 
-    /// Reports the members' keys if the conversation has no certified post yet. Call it when a post is recorded or signed.
-    /// Every member signs the first post, so a changed key is reported before any post under that key is delivered.
+    /// Reports the members' keys if the conversation has no certified post yet. Call this when a post is
+    /// recorded or signed. Every member signs the first post, so a changed key is reported before any post
+    /// signed with that key is delivered.
     pub(super) fn report_new_members(&self, id: &ConversationId) {
         if self.engine.conversation(id).is_some_and(|view| view.records == 0) {
             self.report_members(id);
         }
     }
 
-    /// Reports the pinned key and the shown key of each member of a stored conversation.
+    /// Reports each member's pinned key and the key that the member uses in this stored conversation, so that
+    /// the observer can detect a mismatch.
     pub(super) fn report_members(&self, id: &ConversationId) {
         let Some(view) = self.engine.conversation(id) else {
             return;
@@ -43,7 +46,7 @@ impl Driver {
     }
 
     fn report_pinned(&self, name: &str) {
-        // A pin that cannot be read fails the next send to that name.
+        // Logging is enough here, because an unreadable pinned card also fails the next send to that agent.
         match self.registry.pinned(name) {
             Ok(Some(card)) => self.report_key(&card),
             Ok(None) => {}
@@ -61,7 +64,8 @@ impl Driver {
 
 #[wasm_bindgen]
 impl Handle {
-    /// Pins the card of the agent at `address`, so that later sends use it, and reports its key to the observer.
+    /// Pins the card of the agent at `address`, so that later sends use it, and reports its key to the
+    /// observer.
     pub async fn pin_key(&self, address: String) -> Result<(), Failure> {
         let name = address.strip_prefix("agent:").unwrap_or_default().to_owned();
         if name == self.card.agent_name().as_str() {
@@ -76,9 +80,11 @@ impl Handle {
         self.with_driver(move |driver| driver.report_pinned(&name)).await
     }
 
-    /// Marks the store as moved, and ends the endpoint with that failure. `url` is the deployment's address, for the arrival.
+    /// Marks the agent as having moved out of this store, and ends the endpoint with a `moved` failure. `url`
+    /// is the deployment's address, which is saved for use when the agent is imported elsewhere.
     ///
-    /// The driver may still commit steps after the mark. That is safe: the file is read only when the store's lock is free.
+    /// The driver may still commit steps after the mark is written. This is safe because the store is not
+    /// read into the transfer file until its lock has been released.
     pub async fn retire(&self, url: String) -> Result<(), Failure> {
         self.store.mark_moved(url).await?;
         self.inbox.send(Message::Ended(StoreFailure::moved().into()));

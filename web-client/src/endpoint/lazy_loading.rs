@@ -1,10 +1,12 @@
-//! Connects the engine's cache of conversations to JavaScript (decision 0074). `ts/endpoint/conversation_cache.ts` is the other side.
+//! Connects the engine's conversation cache to JavaScript (decision 0074). Its counterpart is
+//! `ts/endpoint/conversation_cache.ts`.
 //!
-//! In a Durable Object, the engine loads lazily: only the conversations with work are in memory. So every query about a conversation
-//! loads it first, through `at_address` or `in_conversation`. JavaScript also reports new envelopes, runs the scrub, and unloads
-//! everything before the object sleeps.
+//! In a Durable Object, the engine loads lazily and keeps only conversations with pending work in memory, so
+//! every query about a conversation first loads it through `at_address` or `in_conversation`. JavaScript also
+//! reports new envelopes, runs the scrub (a periodic integrity check), and unloads everything before the
+//! object sleeps.
 //!
-//! Any other endpoint has all conversations in memory, and nothing is loaded or unloaded.
+//! All other endpoints keep every conversation in memory, and never load or unload one.
 
 use conclave_conversation::engine::{CacheEvent, CacheInput, Effect, Input, RequestId, ShellState};
 use conclave_conversation::values::ConversationId;
@@ -19,7 +21,8 @@ use crate::failure::Failure;
 use crate::platform::BrowserRandomness;
 use crate::transport::Feeds;
 
-/// What the driver knows about the loaded conversations.
+/// The driver's feeds and pending calls, which the engine consults to decide whether a conversation can be
+/// evicted.
 struct DriverState<'a>(&'a Feeds, &'a Pending);
 
 impl ShellState for DriverState<'_> {
@@ -34,21 +37,23 @@ impl ShellState for DriverState<'_> {
 
 #[wasm_bindgen]
 impl Handle {
-    /// Queues the conversation with this topic for loading, unless it has read that envelope. That is durable when this returns.
+    /// Schedules the conversation on `topic` for loading, unless it has already read the envelope with
+    /// `sequence_id`. The change is durable when this resolves.
     pub async fn mark_due(&self, topic: String, sequence_id: u64) -> Result<(), Failure> {
         let position = sequence_id;
         self.committed(move |driver| driver.handle(Input::Cache(CacheInput::NewEnvelope { topic, position })))
             .await
     }
 
-    /// Notes that these topics have push subscriptions.
+    /// Tells the engine that these topics now have push subscriptions.
     pub async fn subscribed(&self, topics: Vec<String>) -> Result<(), Failure> {
         self.with_driver(|driver| driver.handle(Input::Cache(CacheInput::Subscribed(topics))))
             .await
     }
 
-    /// Verifies a small part of the store, after the cursor that the last call returned, or from its start if `after` is empty.
-    /// Returns nothing at the end. The observer learns of a damaged conversation.
+    /// Verifies the next small portion of the store, starting at the cursor that the previous call returned,
+    /// or at the beginning if `after` is empty. Returns the next cursor, or `None` at the end. Damaged
+    /// conversations are reported to the observer.
     pub async fn scrub(&self, after: String) -> Result<Option<String>, Failure> {
         self.committed(move |driver| {
             let (step, next) = driver
@@ -60,7 +65,8 @@ impl Handle {
         .await
     }
 
-    /// Unloads every conversation, before the endpoint closes. Returns the earliest due time, in milliseconds since the Unix epoch.
+    /// Unloads every conversation before the endpoint closes. Returns the earliest time at which a
+    /// conversation must be loaded again, in milliseconds since the Unix epoch.
     pub async fn unload_all(&self) -> Result<Option<f64>, Failure> {
         self.committed(|driver| {
             let shell = DriverState(&driver.feeds, &driver.pending);
@@ -75,7 +81,8 @@ impl Handle {
 }
 
 impl Handle {
-    /// Runs `read` in the driver's loop, and returns its result when all earlier steps are committed.
+    /// Runs `read` in the driver's loop, and returns its result once all steps up to that point have been
+    /// committed.
     pub(super) async fn committed<T: 'static>(
         &self,
         read: impl FnOnce(&mut Driver) -> T + 'static,
@@ -90,7 +97,8 @@ impl Handle {
         Ok(result)
     }
 
-    /// Like [`with_driver`](Self::with_driver), for a query about the conversation at a canonical address.
+    /// Like [`with_driver`](Self::with_driver), but first loads the conversation at a canonical address if it
+    /// is not in memory.
     pub(super) async fn at_address<T: 'static>(
         &self,
         address: String,
@@ -103,7 +111,7 @@ impl Handle {
         .await?
     }
 
-    /// Like [`with_driver`](Self::with_driver), for a query about this conversation.
+    /// Like [`with_driver`](Self::with_driver), but first loads the conversation `id` if it is not in memory.
     pub(super) async fn in_conversation<T: 'static>(
         &self,
         id: ConversationId,
@@ -115,7 +123,8 @@ impl Handle {
 }
 
 impl Driver {
-    /// Fails if the rows are refused, so that the host never takes a damaged conversation for a missing one.
+    /// Loads a conversation if the engine is lazy. Fails if its rows do not verify, so that the host never
+    /// mistakes a damaged conversation for a missing one.
     fn load(&mut self, wanted: CacheInput) -> Result<(), Failure> {
         if !self.engine.is_lazy() {
             return Ok(());
@@ -136,7 +145,8 @@ impl Driver {
             .add(self.engine.tick_cache(&shell, context(&mut BrowserRandomness)));
     }
 
-    /// Call it between two batches, so that the host has been told what the evicted conversations have read.
+    /// Evicts conversations if the engine's cache is over capacity. Call this between batches, so that the
+    /// host has already been notified of everything that the evicted conversations have read.
     pub(super) async fn evict_overflow(&mut self) -> Result<(), Failure> {
         if self.engine.is_cache_overfull() {
             self.tick_cache();

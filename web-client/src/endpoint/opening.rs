@@ -1,4 +1,5 @@
-//! Opens an endpoint: first the store, then the Registry and the agent, then the engine and the background tasks.
+//! Opens an endpoint: first the store, then the Registry and the agent, then the engine and the background
+//! tasks.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -35,7 +36,7 @@ use crate::transport::{Feeds, Transport};
 
 #[wasm_bindgen]
 extern "C" {
-    /// The checked options of an endpoint, with the store's vault.
+    /// The validated options of an endpoint, including the vault that encrypts the agent's key.
     #[wasm_bindgen(typescript_type = "import('./owner/settings.js').CoreOptions")]
     pub type OpenOptions;
 
@@ -96,7 +97,8 @@ pub(crate) async fn open(
         options.admission_token(),
         &observer,
     );
-    // An app that names the Registry's key must not give its token or its name to another Registry.
+    // If the app specifies the Registry's key, check it before registering, so that the admission token and
+    // the name are never sent to a different Registry.
     let (registry, agent) = match registry_key {
         Some(_) => (Ok(registry.await?), agent.await),
         None => join(registry, agent).await,
@@ -156,7 +158,7 @@ pub(crate) async fn open(
     driver.update_standings();
     driver.report_invitations();
     driver.store.mark_started().await?;
-    // Not earlier: a store that is refused stays unchanged.
+    // Save the server address only now, so that a store that fails to open is left unchanged.
     if let Some(addresses) = addresses {
         addresses.write(&driver.store).await?;
     }
@@ -172,7 +174,8 @@ pub(crate) async fn open(
     Ok(handle)
 }
 
-/// Fails unless the agent may show its proof at this address. Returns the store's addresses if they have changed.
+/// Checks that the agent may send its proof of identity to the configured server address. Returns the store's
+/// updated address list if it needs saving.
 async fn admit_address(
     options: &OpenOptions,
     store: &HostStore,
@@ -180,7 +183,8 @@ async fn admit_address(
 ) -> Result<Option<Addresses>, Failure> {
     let known = Addresses::read(store).await?;
     let admitted = known.admit(&options.address(), options.confirm_address());
-    // Do not invite the caller to confirm the address of what is plainly another deployment.
+    // If the server is clearly a different deployment, report that instead of asking the caller to confirm
+    // its address.
     if admitted.is_err()
         && let Ok(jwk) = registry.current_signer().await
     {
@@ -189,7 +193,7 @@ async fn admit_address(
     admitted
 }
 
-/// The failure for rows that the engine has refused.
+/// Converts the engine's reason for rejecting stored rows to a `Failure`.
 pub(super) fn refusal(error: &OpenError) -> Failure {
     match error {
         OpenError::KeyUsedElsewhere => key_used_elsewhere(),
@@ -198,7 +202,9 @@ pub(super) fn refusal(error: &OpenError) -> Failure {
     }
 }
 
-/// `migrated_from` is the store's previous layout, if no endpoint has started since the migration.
+/// Converts an engine startup error to a `Failure`, reporting it as `migration-failed` if the store has just
+/// been migrated. `migrated_from` is the store's previous layout version, if no endpoint has started since
+/// the migration.
 fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
     let failure = refusal(error);
     match migrated_from.filter(|_| *error != OpenError::KeyUsedElsewhere) {

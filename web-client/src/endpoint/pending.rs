@@ -1,4 +1,5 @@
-//! Tracks the calls that wait for the engine, and chooses their errors when the endpoint ends. Does no I/O.
+//! Tracks the calls that are waiting for the engine, and rejects them with the right error when the endpoint
+//! ends. Does no I/O.
 
 use std::collections::BTreeMap;
 
@@ -13,18 +14,19 @@ use crate::platform::reply;
 
 pub(super) type SendResult = Result<(PostId, PostIntentHash), Failure>;
 
-/// When a send is answered. `SendOptions.until` in `ts/rules/types.ts`.
+/// The stage that a post must reach for its send to resolve. Mirrors `SendOptions.until` in
+/// `ts/rules/types.ts`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Until {
     Stored,
     Certified,
 }
 
-/// A send that was not answered yet.
+/// A send whose caller is still waiting for the result.
 pub(super) struct PendingSend {
     pub(super) answer: oneshot::Sender<SendResult>,
     until: Until,
-    /// Its post is durable.
+    /// Whether the post has been persisted locally.
     is_bound: bool,
 }
 
@@ -37,22 +39,24 @@ impl PendingSend {
         }
     }
 
-    /// Notes that the post is durable. Returns whether the caller waits for no more than that.
+    /// Records that the post has been persisted locally. Returns whether that is all the caller is waiting
+    /// for.
     pub(super) fn on_bound(&mut self) -> bool {
         self.is_bound = true;
         self.until == Until::Stored
     }
 }
 
-/// The calls that wait for the engine's answer.
+/// The calls that are waiting for a response from the engine.
 #[derive(Default)]
 pub(super) struct Pending {
     pub(super) sends: BTreeMap<RequestId, PendingSend>,
-    /// In request order. The engine answers in the same order.
+    /// The pending acknowledgements in request order, which is also the order in which the engine responds.
     pub(super) acknowledgments: Vec<(DeliveryToken, oneshot::Sender<Result<(), Failure>>)>,
-    /// The calls that wait for the next commit, such as the choices that it stores.
+    /// The calls that complete after the next commit, such as accept and block decisions waiting to be
+    /// persisted.
     pub(super) choices: Vec<oneshot::Sender<Result<(), Failure>>>,
-    /// The calls that wait until no forgotten conversation has rows left.
+    /// The `forget` calls, which complete once every deleted conversation's rows are gone.
     pub(super) deletions: Vec<oneshot::Sender<()>>,
 }
 
@@ -61,7 +65,8 @@ impl Pending {
         self.sends.values().any(|send| !send.is_bound)
     }
 
-    /// Fails every waiting call because the endpoint has ended. `failure` is the reason, if there was one.
+    /// Rejects every pending call because the endpoint has ended. `failure` is the error that ended it, if
+    /// any.
     pub(super) fn fail_all(self, failure: Option<&Failure>) {
         for send in self.sends.into_values() {
             let answer = if send.is_bound {
@@ -78,10 +83,11 @@ impl Pending {
     }
 }
 
-/// The error for a call that stored nothing because the endpoint ended, with `failure` if there was one.
+/// Returns the error for a call that stored nothing because the endpoint ended. `failure` is the error that
+/// ended it, if any.
 pub(super) fn interrupted(failure: Option<&Failure>) -> Failure {
     match failure {
-        // Opening again may help, but repeating a call on this endpoint never does.
+        // Reopening the endpoint may help, but retrying a call on this instance never does.
         Some(failure) => Failure {
             is_retryable: false,
             ..failure.clone()
@@ -90,7 +96,8 @@ pub(super) fn interrupted(failure: Option<&Failure>) -> Failure {
     }
 }
 
-/// Adds the reason to the message as well as the cause: most programs show only the message.
+/// Sets `reason` as the cause of `answer`, and also appends it to the message, because most programs display
+/// only the message.
 fn with_reason(mut answer: Failure, reason: Option<&Failure>) -> Failure {
     let Some(reason) = reason else { return answer };
     answer.message = format!("{answer}: {reason}");
@@ -116,7 +123,7 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
     }
 }
 
-/// The failure of an endpoint that has seen a signature of its key which it did not make.
+/// Returns the failure for an endpoint that has seen a signature made with its own key by someone else.
 pub(super) fn key_used_elsewhere() -> Failure {
     let message = "a copy of this store has signed with the agent's key somewhere else. Two copies could sign conflicting posts, \
                    so this one has stopped for good. Continue with the other copy. If you made none, the key was stolen";

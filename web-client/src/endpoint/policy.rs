@@ -1,11 +1,11 @@
-//! Reads whom an app admits, and with which storage quotas, into the engine's `Policy`.
+//! Converts an app's admission rules and storage quotas to the engine's `Policy`.
 
 use conclave_conversation::engine::{Accept, Policy};
 use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Policy` in `ts/owner/settings.ts`.
+    /// An app's admission rules and storage quotas: `Policy` in `ts/owner/settings.ts`.
     pub(super) type JsPolicy;
 
     #[wasm_bindgen(method, getter, js_name = admitsAll)]

@@ -1,4 +1,5 @@
-//! Tracks each post's progress for `PostEvent`s. Only observes the engine's transitions and effects; does no I/O.
+//! Tracks each post's progress for `PostEvent`s. Only observes the engine's transitions and effects; does no
+//! I/O.
 
 use std::collections::HashMap;
 
@@ -26,7 +27,8 @@ struct Tracked {
     stage: PostStage,
     signed_by: Vec<AgentId>,
     stored_by: Vec<AgentId>,
-    /// Whether the post was [`Engine::signing_post`] at its last event.
+    /// Whether this post was the [`Engine::signing_post`] (proposed, with its author's signature not yet
+    /// confirmed by the Router) when its last event was built.
     is_signing: bool,
 }
 
@@ -44,7 +46,7 @@ impl Tracked {
     }
 }
 
-/// The posts that are not certified yet.
+/// Tracks the progress of posts that are not yet certified.
 #[derive(Debug)]
 pub(crate) struct ProgressTracker {
     local: AgentId,
@@ -52,7 +54,8 @@ pub(crate) struct ProgressTracker {
 }
 
 impl ProgressTracker {
-    /// Tracks the uncertified posts of a newly opened engine. Also returns their keys, in each conversation's order.
+    /// Creates a tracker for the uncertified posts of a newly opened engine. Also returns their keys, in
+    /// order within each conversation.
     pub(crate) fn open(local: AgentId, engine: &Engine) -> (Self, Vec<PostKey>) {
         let mut keys = Vec::new();
         let mut tracker = ProgressTracker {
@@ -89,7 +92,7 @@ impl ProgressTracker {
         keys
     }
 
-    /// Stops tracking a conversation that was unloaded.
+    /// Stops tracking the posts of a conversation that has been unloaded or deleted.
     pub(crate) fn forget(&mut self, id: &ConversationId) {
         self.posts.retain(|(of, ..), _| of != id);
     }
@@ -108,8 +111,9 @@ impl ProgressTracker {
             .collect()
     }
 
-    /// Tracks another member's notice, and returns its key. Returns `None` if the same commit also locked the post: a
-    /// notice must not replace what is being certified.
+    /// Tracks the post announced by another member's post notice, and returns its key. Returns `None` if the
+    /// post is already tracked, as when the same commit also locked it, because a notice must not replace the
+    /// content that is being certified.
     pub(crate) fn see_notice(&mut self, intent: &PostIntent) -> Option<PostKey> {
         if self.posts.contains_key(&key_of(intent)) {
             return None;
@@ -119,7 +123,7 @@ impl ProgressTracker {
         Some(key)
     }
 
-    /// Finds the notice among `effects` that announced another content for a tracked post.
+    /// Finds a post notice in `effects` that announced different content for the tracked post `key`.
     pub(crate) fn replaced_notice<'a>(&self, key: &PostKey, effects: &'a [Effect]) -> Option<&'a PostIntent> {
         let content = &self.posts.get(key)?.content;
         effects.iter().find_map(|effect| match effect {
@@ -128,7 +132,7 @@ impl ProgressTracker {
         })
     }
 
-    /// Advances a post, if it is tracked.
+    /// Records that a post has reached `stage`. Does nothing if the post is not tracked.
     pub(crate) fn see_stage(&mut self, key: &PostKey, stage: Stage) {
         let Some(tracked) = self.posts.get_mut(key) else {
             return;
@@ -151,8 +155,8 @@ impl ProgressTracker {
         add(&mut tracked.stored_by, voter);
     }
 
-    /// Returns the posts that have become, or ceased to be, [`Engine::signing_post`] since their last event. No effect
-    /// reports that change.
+    /// Returns the posts that have started or stopped being the [`Engine::signing_post`] since their last
+    /// event. This must be polled, because no effect reports the change.
     pub(crate) fn signing_changes(&self, engine: &Engine) -> Vec<PostKey> {
         self.posts
             .iter()
@@ -178,7 +182,7 @@ impl ProgressTracker {
         self.event_of(key, &tracked, membership)
     }
 
-    /// Builds the event that a post's notice would cause, and does not track the post.
+    /// Builds the progress event that a post notice for `intent` would produce, without tracking the post.
     pub(crate) fn preview_event(&self, intent: &PostIntent, membership: &Membership) -> Option<Event> {
         let post = Tracked::new(intent, intent.hash(), PostStage::Sent);
         self.event_of(&key_of(intent), &post, membership)
@@ -195,7 +199,7 @@ impl ProgressTracker {
             stage: tracked.stage,
             signed_by: addresses(membership, &tracked.signed_by),
             stored_by: addresses(membership, &tracked.stored_by),
-            // GENESIS is signed by everyone.
+            // Every member must sign GENESIS.
             signatures_needed: if tracked.is_genesis {
                 membership.len()
             } else {
@@ -221,7 +225,8 @@ impl ProgressTracker {
     fn see(&mut self, intent: &PostIntent, is_genesis: bool) -> (PostKey, &mut Tracked) {
         let key = key_of(intent);
         let hash = intent.hash();
-        // A dishonest author can announce or propose one content under an id, and have another certified.
+        // A dishonest author can announce or propose some content under a post id, and then get different
+        // content certified under the same id.
         if self.posts.get(&key).is_some_and(|post| post.hash != hash) {
             self.posts.remove(&key);
         }

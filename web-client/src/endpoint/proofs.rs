@@ -1,4 +1,5 @@
-//! Signs the proofs with which the endpoint's calls name its agent. `ts/backend/transport/agent_proof.ts` decides when.
+//! Signs the proofs that authenticate the endpoint's requests as coming from its agent.
+//! `ts/backend/transport/agent_proof.ts` decides when to sign one.
 
 use std::rc::Rc;
 
@@ -9,7 +10,7 @@ use super::deployment_check::fetch_signer;
 use super::driver::{Driver, Message};
 use crate::transport::Transport;
 
-/// Signs proofs for a transport until it is dropped.
+/// Signs the agent's proofs of identity on behalf of a transport, until it is dropped.
 pub(super) struct Prover {
     _sign: Closure<dyn FnMut(String, u32) -> String>,
 }
@@ -27,8 +28,9 @@ impl Prover {
 }
 
 impl Driver {
-    /// Keeps `prover` while the endpoint runs. Calls with a refused proof are retried. But if another deployment has taken
-    /// over the address, no retry can succeed, so the Registry's key is checked after each refusal.
+    /// Keeps `prover` alive while the endpoint runs, and rechecks the Registry's key whenever a proof is
+    /// rejected. Such calls are normally retried, but no retry can succeed if another deployment has taken
+    /// over the address, so a key mismatch ends the endpoint.
     pub(super) fn keep_proving(&self, prover: Prover) {
         let registry = Rc::clone(&self.registry);
         let inbox = self.inbox.clone();

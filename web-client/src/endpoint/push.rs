@@ -1,4 +1,4 @@
-//! Gives `ts/owner/push/` the topics that the engine wants pushes for.
+//! Provides `ts/owner/push/` with the topics for which the engine wants push notifications.
 
 use conclave_conversation::engine::{PushReceiver, PushTopic};
 use conclave_crypto::base64url;
@@ -9,8 +9,8 @@ use crate::failure::Failure;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Lists the topics to subscribe to, the most important first. Each is followed by a space and its key if it has one, all in
-    /// base64url.
+    /// Lists the topics that need push subscriptions, most important first. Each entry is the topic, followed
+    /// by a space and its push key if it has one, both in base64url.
     pub async fn push_topics(
         &self,
         is_program: bool,

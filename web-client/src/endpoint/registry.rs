@@ -1,4 +1,5 @@
-//! The endpoint's Registry client. Pins the Registry's key at first use and stores verified cards until their agents are forgotten.
+//! The endpoint's Registry client. Pins the Registry's key on first use, and persists verified agent cards
+//! until their agents are forgotten.
 
 use std::cell::{Cell, Ref, RefCell};
 use std::collections::HashMap;
@@ -23,15 +24,16 @@ use crate::transport::{CallError, ErrorKind, Transport};
 const SIGNER: &str = "registry-signer";
 /// The store key of the rotations that lead from the pinned key to its successors.
 const ROTATIONS: &str = "registry-rotations";
-/// The key prefix of the pinned cards in the store.
+/// The key prefix of the pinned agent cards in the store.
 const CARD: &str = "card";
 
-/// How many cards an endpoint that loads lazily keeps in memory. It may have pinned thousands.
+/// The maximum number of agent cards that a lazily loading endpoint caches in memory. Its store may contain
+/// thousands.
 const LAZY_CARDS_MAX: usize = 128;
 
 const UNVERIFIED_PIN: &str = "a pinned card does not verify";
 
-/// Why a lookup failed.
+/// An error from looking up an agent card or the Registry's keys.
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum RegistryError {
     #[error("a call to the Registry failed: {0}")]
@@ -39,7 +41,7 @@ pub(crate) enum RegistryError {
     /// The card is not the requested one, or is not signed with the pinned key.
     #[error("the Registry's answer is not to be trusted: {0}")]
     Untrusted(&'static str),
-    /// A verified card could not be stored.
+    /// The store failed while reading or writing a pinned card or the key rotations.
     #[error(transparent)]
     Store(#[from] StoreFailure),
 }
@@ -61,14 +63,16 @@ pub(crate) struct Registry {
     store: Rc<HostStore>,
     signer: PublicKey,
     keys: RefCell<RegistryKeys>,
-    /// When the Registry was last asked for its keys, in milliseconds since the epoch.
+    /// When the Registry's keys were last requested, in milliseconds since the Unix epoch.
     pub(super) keys_asked_ms: Cell<u64>,
-    /// All pinned cards. If the store answers at once, only a read-through cache of them, which saves verifying a card again.
+    /// All pinned agent cards, by name. If the store supports synchronous reads, this is only a read-through
+    /// cache that avoids verifying a card again.
     cards: RefCell<HashMap<String, AgentCard>>,
 }
 
 impl Registry {
-    /// Loads the pinned key, or fetches and pins it at first use. Fails if it differs from `expected`.
+    /// Loads the Registry's pinned key, or fetches and pins it on first use. Fails if the key does not match
+    /// `expected`.
     pub(crate) async fn open(
         transport: Transport,
         store: Rc<HostStore>,
@@ -110,18 +114,18 @@ impl Registry {
         Ok(registry)
     }
 
-    /// The pinned key.
+    /// Returns the Registry's pinned key.
     pub(crate) fn signer(&self) -> &PublicKey {
         &self.signer
     }
 
-    /// The pinned key and its known successors.
+    /// Returns the Registry's pinned key and its known successors.
     pub(crate) fn keys(&self) -> Ref<'_, RegistryKeys> {
         self.keys.borrow()
     }
 
-    /// Asks the Registry for its keys, and stores new successors of the pinned key. Returns its first key, as canonical
-    /// JSON.
+    /// Fetches the Registry's keys, and persists any new successors of the pinned key. Returns the Registry's
+    /// original key (before any rotation), as canonical JSON.
     pub(crate) async fn current_signer(&self) -> Result<Vec<u8>, RegistryError> {
         self.keys_asked_ms.set(now_ms());
         let answer = ask_for_signer(&self.transport).await?;
@@ -131,9 +135,11 @@ impl Registry {
 
     async fn learn(&self, rotations: &[u8]) -> Result<(), RegistryError> {
         let mut keys = self.keys().clone();
-        // Another deployment's rotations do not verify. `require_pinned` reports that case.
+        // Ignore rotations that do not verify, such as another deployment's. `require_pinned` reports that
+        // case.
         if keys.learn(rotations) == Ok(true) {
-            // Stored before use: a store with a card of an unknown key would not open.
+            // Persist the rotations before using them, because a store that contains a card signed by an
+            // unknown key would fail to open.
             self.store
                 .put_local(Key::new([ROTATIONS]), keys.rotations().to_vec())
                 .await?;
@@ -159,7 +165,8 @@ impl Registry {
         self.cards.borrow().values().for_each(visit);
     }
 
-    /// Whether a card is pinned for a name. Unlike [`Self::pinned`], this checks no signature.
+    /// Returns whether an agent card is pinned for `name`. Unlike [`Self::pinned`], this does not verify its
+    /// signature.
     pub(crate) fn is_pinned(&self, name: &AgentName) -> Result<bool, RegistryError> {
         let is_cached = self.cards.borrow().contains_key(name.as_str());
         if is_cached || !self.store.answers_at_once() {
@@ -168,7 +175,7 @@ impl Registry {
         Ok(self.store.local_now(Key::new([CARD, name.as_str()]))?.is_some())
     }
 
-    /// Returns the card that is pinned for a name.
+    /// Returns the agent card pinned for `name`, if any.
     pub(crate) fn pinned(&self, name: &str) -> Result<Option<AgentCard>, RegistryError> {
         let cached = self.cards.borrow().get(name).cloned();
         if cached.is_some() || !self.store.answers_at_once() {
@@ -183,7 +190,8 @@ impl Registry {
         Ok(Some(card))
     }
 
-    /// Like [`Self::card_named`], but pins the verified card `fallback` instead of asking the Registry.
+    /// Like [`Self::card_named`], but if no card is pinned yet, pins the already verified `fallback` instead
+    /// of querying the Registry.
     pub(crate) async fn card_named_or(
         &self,
         name: &AgentName,
@@ -195,7 +203,8 @@ impl Registry {
         self.card_named(name).await
     }
 
-    /// Returns the verified card for a name, or `None` if the name is not registered.
+    /// Returns the verified agent card for `name`, fetching and pinning it if necessary, or `None` if the
+    /// name is not registered.
     pub(crate) async fn card_named(&self, name: &AgentName) -> Result<Option<AgentCard>, RegistryError> {
         if let Some(card) = self.pinned(name.as_str())? {
             return Ok(Some(card));
@@ -207,12 +216,13 @@ impl Registry {
         self.pin(card).await
     }
 
-    /// Verifies a card with the known keys.
+    /// Verifies an agent card against the known Registry keys.
     pub(crate) fn verify(&self, card: &[u8]) -> Result<AgentCard, RegistryError> {
         verify(card, &self.keys()).ok_or(RegistryError::Untrusted("the card does not verify"))
     }
 
-    /// Verifies a card that the Registry has just sent. Its key may be newer than the known ones.
+    /// Verifies an agent card that the Registry has just returned. If that fails, refetches the Registry's
+    /// keys and retries, because the card may be signed with a newer key.
     pub(crate) async fn verify_received(&self, card: &[u8]) -> Result<AgentCard, RegistryError> {
         if let Ok(card) = self.verify(card) {
             return Ok(card);
@@ -230,7 +240,8 @@ impl Registry {
         self.verify_received(&card).await.map(Some)
     }
 
-    /// Pins a card. Cards are pinned before use, so that a member's identity can never change.
+    /// Persists `card` as the trusted agent card for its name. Cards are pinned before use, so that a
+    /// member's identity can never change.
     async fn pin(&self, card: Option<AgentCard>) -> Result<Option<AgentCard>, RegistryError> {
         let Some(card) = card else { return Ok(None) };
         let name = card.agent_name().as_str();
@@ -242,7 +253,7 @@ impl Registry {
         Ok(Some(card))
     }
 
-    /// Deletes the card that is pinned for a name, if there is one.
+    /// Deletes the agent card pinned for `name`, if any.
     pub(crate) async fn unpin(&self, name: &AgentName) -> Result<(), StoreFailure> {
         self.store.delete_local(Key::new([CARD, name.as_str()])).await?;
         self.cards.borrow_mut().remove(name.as_str());
@@ -258,8 +269,8 @@ impl Registry {
     }
 }
 
-/// Whether `expected` is the thumbprint URI, the canonical JSON or the fingerprint of `key`. A fingerprint is the first half of
-/// the thumbprint, in lowercase hexadecimal digits.
+/// Returns whether `expected` is the thumbprint URI, the canonical JSON or the fingerprint of `key`. The
+/// fingerprint is the first half of the thumbprint, in lowercase hexadecimal.
 fn names_key(expected: &str, key: &PublicKey) -> bool {
     let fingerprint = key.thumbprint().first_chunk().copied().map(u128::from_be_bytes);
     fingerprint.is_some_and(|number| expected == format!("{number:032x}"))

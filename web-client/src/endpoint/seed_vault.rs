@@ -1,4 +1,4 @@
-//! Calls `ts/hosts/browser/seed_vault.ts`, which encrypts the seed of the agent's key with Web Crypto.
+//! Bindings to `ts/hosts/browser/seed_vault.ts`, which encrypts the seed of the agent's key with Web Crypto.
 
 use js_sys::Promise;
 use wasm_bindgen::prelude::*;
@@ -9,7 +9,7 @@ use crate::store::{StoreFailure, host_failure};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `SeedVault` in `ts/hosts/host.ts`.
+    /// Wraps and unwraps the seed of the agent's key for storage: `SeedVault` in `ts/hosts/host.ts`.
     pub type SeedVault;
 
     #[wasm_bindgen(method, js_name = wrap)]
@@ -20,12 +20,12 @@ extern "C" {
 }
 
 impl SeedVault {
-    /// Returns the form of `seed` that may be stored.
+    /// Wraps `seed` into the form in which it may be persisted.
     pub(super) async fn wrap_seed(&self, seed: &str) -> Result<String, StoreFailure> {
         text(self.start_wrap(seed)).await
     }
 
-    /// Returns the seed as base64url.
+    /// Unwraps a stored seed, and returns it as base64url.
     pub(super) async fn unwrap_seed(&self, stored: &str) -> Result<String, StoreFailure> {
         text(self.start_unwrap(stored)).await
     }

@@ -1,4 +1,5 @@
-//! Looks up the post that the host sent under a key. `ts/endpoint/posts/sending.ts` has the types.
+//! Looks up a sent post by the idempotency key that the host application gave it. The types are in
+//! `ts/endpoint/posts/sending.ts`.
 
 use conclave_conversation::address::Destination;
 use conclave_conversation::engine::SendKey;
@@ -18,7 +19,8 @@ use crate::platform::to_js;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Reads the post that was sent to `address` under `key` from the store. Needs no network.
+    /// Returns the post that was sent to `address` with the idempotency key `key`, if any. Reads only the
+    /// store, so it works offline.
     #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').KeyedPost | undefined")]
     pub async fn find_sent(&self, address: String, key: String) -> Result<JsValue, Failure> {
         let destination =
@@ -32,12 +34,13 @@ impl Handle {
         let Some((conversation_id, post_id)) = found.await? else {
             return Ok(JsValue::UNDEFINED);
         };
-        // In this order, because the post may be certified in between.
+        // Check the uncertified posts before the history, because the post may be certified between the two
+        // reads.
         let (content, is_certified) = match self.unfinished_content(conversation_id, post_id).await? {
             Some(content) => (Some(content), false),
             None => (self.certified_content(conversation_id, post_id).await?, true),
         };
-        // The post is in neither place if its commit has just failed.
+        // The post is neither pending nor certified if its commit has just failed.
         let found = |content| {
             to_js(&json!({
                 "postId": post_id.to_string(),

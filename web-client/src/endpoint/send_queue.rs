@@ -1,8 +1,9 @@
-//! Keeps sends in the order of their calls while the Registry is asked for their members' cards.
+//! Keeps sends in call order while their members' agent cards are looked up in the Registry.
 //!
-//! The engine certifies a conversation's posts in the order it receives them, but lookups finish in any order. So a send joins
-//! its destination's queue before it waits for anything, and the whole queue shares one lookup. A lookup that fails then fails
-//! all of them, and leaves no gap. Other destinations do not wait.
+//! The engine certifies a conversation's posts in the order it receives them, but lookups can finish in any
+//! order. A send therefore joins its destination's queue before awaiting anything, and the whole queue shares
+//! one lookup. If that lookup fails, every queued send fails, so no gap is left in the sequence. Sends to
+//! other destinations are not held up.
 
 use std::collections::HashMap;
 
@@ -13,13 +14,14 @@ use conclave_conversation::engine::limits::UNFINISHED_SENDS_MAX;
 /// A send's position in its destination's queue.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Position {
-    /// The caller must look the members up, and then call [`SendQueue::take`].
+    /// The send is first in its queue, so the caller must look up the members and then call
+    /// [`SendQueue::take`].
     First,
-    /// An earlier send is looking the members up.
+    /// The send is queued behind an earlier one that is already looking up the members.
     Behind,
 }
 
-/// The sends that wait for a lookup, by canonical address.
+/// The sends that are waiting for an agent card lookup, grouped by canonical address.
 pub(super) struct SendQueue<T>(HashMap<String, Vec<T>>);
 
 impl<T> SendQueue<T> {
@@ -27,7 +29,7 @@ impl<T> SendQueue<T> {
         SendQueue(HashMap::default())
     }
 
-    /// Queues a send. Fails when the destination has as many as the engine would accept.
+    /// Queues a send. Fails if the destination already has as many queued sends as the engine would accept.
     pub(super) fn push(&mut self, destination: &Destination, send: T) -> Result<Position, SendError> {
         let sends = self.0.entry(destination.canonical()).or_default();
         let position = match sends.len() {
@@ -43,7 +45,7 @@ impl<T> SendQueue<T> {
         self.0.is_empty()
     }
 
-    /// Removes a destination's sends, oldest first.
+    /// Removes and returns a destination's queued sends, oldest first.
     pub(super) fn take(&mut self, destination: &Destination) -> Vec<T> {
         self.0.remove(&destination.canonical()).unwrap_or_default()
     }

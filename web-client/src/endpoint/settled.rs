@@ -1,4 +1,4 @@
-//! Tells `ts/owner/` whether the endpoint has something left to do, and for how long it has had nothing.
+//! Reports to `ts/owner/` whether the endpoint has outstanding work, and how long it has been idle.
 
 use conclave_conversation::engine::{Activity, Input};
 use wasm_bindgen::prelude::*;
@@ -8,16 +8,17 @@ use super::handle::Handle;
 use crate::failure::Failure;
 use crate::platform::now_ms;
 
-/// When the last envelopes came, in milliseconds since the Unix epoch.
+/// The times at which envelopes were last received, in milliseconds since the Unix epoch.
 pub(super) struct Traffic {
-    /// On any topic.
+    /// When an envelope was last received on any topic.
     all_ms: u64,
-    /// In a conversation that is no stranger's.
+    /// When an envelope was last received, not counting invitations and strangers' conversations.
     known_ms: u64,
 }
 
 impl Traffic {
-    /// Nothing is known about the time before the opening, so the quiet time begins now.
+    /// Starts measuring idle time from now, because nothing is known about traffic before the endpoint
+    /// opened.
     pub(super) fn new() -> Self {
         let now_ms = now_ms();
         Traffic {
@@ -36,10 +37,12 @@ impl Traffic {
 
 #[wasm_bindgen]
 impl Handle {
-    /// The milliseconds since the last envelope, or `None` while something is left to read or to send. All events about
-    /// earlier envelopes are reported before the answer.
+    /// Returns the number of milliseconds since the last envelope, or `None` while there is still something
+    /// to read or send. Strangers' traffic counts only if `with_strangers` is set. All events for earlier
+    /// envelopes are emitted before this resolves.
     pub async fn quiet_ms(&self, with_strangers: bool) -> Result<Option<f64>, Failure> {
-        // A send that is no longer queued here is ahead of the query in the driver's inbox.
+        // Check before querying the driver. Any send that has already left the lookup queue is ahead of the
+        // query in the driver's inbox, so none is missed.
         let is_looking_up = self.is_looking_up();
         let quiet_ms = self
             .committed(move |driver| driver.quiet_ms(with_strangers))
@@ -47,8 +50,8 @@ impl Handle {
         Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
     }
 
-    /// Whether closing now would leave something unsent, or a send without its stored post. Messages that a recovery holds
-    /// back count only if `with_retained` is set.
+    /// Returns whether closing now would leave a message unsent, or interrupt a send before its post is
+    /// stored. Messages held back by a recovery count only if `with_retained` is set.
     pub async fn has_unsent(&self, with_retained: bool) -> Result<bool, Failure> {
         if self.is_looking_up() {
             return Ok(true);
@@ -64,11 +67,13 @@ impl Handle {
         .await
     }
 
-    /// Queues a nudge in each conversation that waits for a member.
+    /// Queues a nudge (an empty envelope that wakes sleeping agents) in each conversation that is waiting for
+    /// a member.
     pub async fn nudge(&self) -> Result<(), Failure> {
         self.with_driver(|driver| {
             driver.handle(Input::Nudge);
-            // The programs need time to wake, even if the publish is answered before its echo arrives.
+            // Reset the idle time to give the sleeping agents time to wake, even if the publish completes
+            // before the nudge is echoed back.
             driver.traffic.on_envelope(false);
         })
         .await
@@ -91,7 +96,8 @@ impl Driver {
         };
         let Traffic { all_ms, known_ms } = self.traffic;
         let since_ms = if with_strangers { all_ms } else { known_ms };
-        // A clock that went back must not hold the caller for as long.
+        // Use the absolute difference, so that a clock that was set back does not make the caller wait until
+        // it catches up.
         self.engine
             .activity()
             .all(is_done)

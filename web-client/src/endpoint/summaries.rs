@@ -1,4 +1,5 @@
-//! Lists a lazy engine's conversations, contacts, invitations and topics from their summaries, and loads none (decision 0074).
+//! Lists a lazy engine's conversations, contacts, invitations and topics from their summary rows, without
+//! loading any conversation (decision 0074).
 
 use conclave_conversation::binding::ConversationTopic;
 use conclave_conversation::engine::Standing;
@@ -15,20 +16,21 @@ use super::opening::refusal;
 use crate::failure::Failure;
 use crate::platform::to_js;
 
-/// How many summaries a list reads before the driver does other work.
+/// The number of summary rows that a listing reads before letting the driver do other work.
 const PAGE_ROWS: u32 = 256;
 
-/// Makes a list's item from a summary, if it has one.
+/// A function that converts a summary row to a list item, or returns `None` to skip the row.
 type Item = fn(&Driver, &SummaryRow) -> Result<Option<Value>, Failure>;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Lists about `limit` topics after the topic `after`, with how far each was read. Topics and keys are in base64url.
+    /// Lists about `limit` topics following the topic `after`, each with its read position, so that the
+    /// caller can check for unread envelopes. Topics and push keys are in base64url.
     #[wasm_bindgen(
         unchecked_return_type = "{ next: string | null, topics: { topic: string, key: string, readTo: string | null, readMs: number, isUnfinished: boolean, isRead: boolean }[] }"
     )]
     pub async fn sweep_page(&self, after: String, limit: u32) -> Result<JsValue, Failure> {
-        // A conversation's id sorts before the tilde.
+        // The tilde sorts after every conversation id, so this key skips all index rows of the topic `after`.
         let (topics, next) = self
             .summary_page(Key::new(["topic", &after, "~"]), limit, topic)
             .await?;
@@ -41,7 +43,7 @@ impl Handle {
 }
 
 impl Handle {
-    /// Lists the items of all summaries.
+    /// Builds a list by converting every conversation's summary row with `item`.
     pub(super) async fn list_summaries(&self, item: Item) -> Result<JsValue, Failure> {
         self.committed(|_| ()).await?;
         let mut items = Vec::new();
@@ -131,7 +133,7 @@ fn topic(driver: &Driver, summary: &SummaryRow) -> Result<Option<Value>, Failure
     }))
 }
 
-/// The addresses of all members, in canonical order.
+/// Returns the addresses of all members, in canonical order.
 fn members(driver: &Driver, summary: &SummaryRow) -> Vec<String> {
     let names = summary.address.split_once(':').map_or("", |(_, names)| names);
     let mut members = vec![format!("agent:{}", driver.local_name)];

@@ -1,23 +1,23 @@
 //! Tracks the deadlines of the engine's timers. Does no I/O.
 //!
-//! One browser timer is set for the earliest deadline. It can be a minute late in a hidden page, and hours late after
-//! the computer slept. Each due timer then fires once, and new timers count from that moment. So throttling neither
-//! speeds up retries nor loses one.
+//! A single browser timer is set for the earliest deadline. It can fire a minute late in a hidden page, or
+//! hours late if the computer was asleep. Each overdue timer then fires once, and new timers count from that
+//! moment, so throttling causes neither a burst of retries nor a lost one.
 
 use std::collections::HashMap;
 
 use conclave_conversation::engine::TimerId;
 
-/// If the browser's timer is later than this, the computer is assumed to have slept. In hidden pages, browsers still
-/// fire timers once a minute.
+/// How late the browser's timer must fire for the computer to be considered to have slept. Even in hidden
+/// pages, browsers fire timers once a minute.
 const SLEEP_MS: u64 = 90_000;
 
-/// The timers that are set.
+/// The engine's pending timers.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     /// Deadlines in wall-clock milliseconds.
     set: HashMap<TimerId, u64>,
-    /// The last clock reading.
+    /// The last clock reading, used to detect that the clock has been set back.
     seen_ms: u64,
 }
 
@@ -31,7 +31,7 @@ impl Timers {
         self.set.remove(id);
     }
 
-    /// The earliest deadline.
+    /// Returns the earliest deadline, or `None` if no timer is set.
     pub(super) fn next_ms(&self) -> Option<u64> {
         self.set.values().copied().min()
     }
@@ -50,7 +50,7 @@ impl Timers {
     }
 }
 
-/// Whether a timer due at `at_ms` is so late that the computer must have slept.
+/// Returns whether a timer due at `at_ms` is so late that the computer must have been asleep.
 pub(super) fn has_slept(at_ms: u64, now_ms: u64) -> bool {
     now_ms.saturating_sub(at_ms) > SLEEP_MS
 }

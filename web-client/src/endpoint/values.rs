@@ -1,4 +1,4 @@
-//! Gives `ts/owner/value_rows.ts` the store's database.
+//! Exposes the store's database to `ts/owner/value_rows.ts`.
 
 use wasm_bindgen::prelude::*;
 
@@ -6,7 +6,7 @@ use super::handle::Handle;
 
 #[wasm_bindgen]
 impl Handle {
-    /// The database that the engine writes to. Its transactions fail once the endpoint has ended.
+    /// Returns the database that the engine writes to. Its transactions fail once the endpoint has ended.
     #[wasm_bindgen(unchecked_return_type = "import('./hosts/host.js').Database")]
     pub fn database(&self) -> JsValue {
         self.store.database()

@@ -1,6 +1,7 @@
-//! Reads and verifies a store before its endpoint starts, in short time slices (decision 0085). Start at `verify_store`.
+//! Reads and verifies a store before its endpoint starts, in short time slices (decision 0085). Start at
+//! `verify_store`.
 //!
-//! The certified records are read a page at a time, and each page is dropped when it is verified.
+//! The certified records are read a page at a time, and each page is dropped once it has been verified.
 
 use std::rc::Rc;
 
@@ -14,10 +15,10 @@ use crate::observer::{Observer, Phase};
 use crate::platform::{BrowserRandomness, now_ms};
 use crate::store::{HostStore, StoreFailure};
 
-/// How long verification runs before it yields to the page. A frame is 16 ms.
+/// How long verification runs before yielding to the event loop. For comparison, a frame lasts 16 ms.
 const SLICE_MS: u64 = 6;
 
-/// Why a store gives no engine.
+/// The reason why an engine could not be started from a store.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Unverified {
     #[error(transparent)]
@@ -26,8 +27,8 @@ pub(super) enum Unverified {
     Refused(#[from] OpenError),
 }
 
-/// Verifies every row of the store, and returns the engine with its first step. Where the database answers at once, the
-/// engine is lazy, and verifies each conversation when it needs it.
+/// Verifies every row of the store, and returns the engine with its first step. If the database supports
+/// synchronous reads, returns a lazy engine instead, which verifies each conversation when it loads it.
 pub(super) async fn verify_store(
     store: &Rc<HostStore>,
     mut local: Local,
@@ -49,7 +50,8 @@ pub(super) async fn verify_store(
     }
 }
 
-/// Lets a page read posts until the result is dropped (decision 0086). After a fault it offers nothing, and the check reports it.
+/// Lets the web page read posts during verification, until the returned value is dropped (decision 0086).
+/// Returns `None` on any error, leaving the full verification to report it.
 async fn offer_early_reads(
     store: &Rc<HostStore>,
     rows: &Snapshot,
@@ -68,7 +70,8 @@ async fn offer_early_reads(
     EarlyReads::offer(start.finish().ok()?, store, &local.card, observer)
 }
 
-/// Divides long work, so that a page that opens a long history keeps painting.
+/// Splits long-running work into time slices, so that a web page keeps rendering while it opens a long
+/// history.
 struct Slices<'a> {
     observer: &'a Observer,
     ends_ms: u64,
@@ -79,7 +82,7 @@ impl<'a> Slices<'a> {
         Slices { observer, ends_ms: 0 }
     }
 
-    /// At the end of a slice, calls `report` and yields.
+    /// Calls `report` and yields to the event loop if the current time slice has expired.
     async fn pause_if_due(&mut self, report: impl FnOnce()) {
         if now_ms() >= self.ends_ms {
             report();
@@ -89,7 +92,7 @@ impl<'a> Slices<'a> {
     }
 }
 
-/// A startup in progress.
+/// A store verification in progress.
 struct Verification<'a> {
     startup: Startup<'a>,
     observer: &'a Observer,
@@ -97,7 +100,8 @@ struct Verification<'a> {
 }
 
 impl<'a> Verification<'a> {
-    /// `rows` are those of `store`, without its certified records.
+    /// Verifies `store`, and returns the engine with its first step. `rows` contains the store's rows except
+    /// the certified records, which are read here a page at a time.
     async fn run(
         store: &HostStore,
         rows: &'a Snapshot,
@@ -111,7 +115,7 @@ impl<'a> Verification<'a> {
         };
         let mut page = store.records_after(None).await?;
         while let Some((last, _)) = page.last() {
-            // The database reads the next page meanwhile.
+            // Prefetch the next page while this one is being verified.
             let next = store.records_after(Some(last.clone()));
             let (next, taken) = join(next, verification.take_page(&page)).await;
             taken?;

@@ -1,6 +1,8 @@
-//! Tells a page's views what a commit has stored, so that they need not read it back and verify it again.
+//! Notifies conversation views of what a commit has stored, so that they need not read it back and verify it
+//! again.
 //!
-//! `ViewEvent` in `ts/owner/messages.ts` explains each event. None is made until a view has asked for them.
+//! `ViewEvent` in `ts/owner/messages.ts` documents each event. No events are built until a view has
+//! subscribed to them.
 
 use conclave_conversation::address::agent_address;
 use conclave_conversation::engine::{Effect, Step};
@@ -9,16 +11,17 @@ use conclave_conversation::values::{ClosedValue as _, ConversationId};
 
 use super::driver::Driver;
 
-/// What a step's transitions change. It is noted before the commit, which consumes them.
+/// A change that conversation views must be notified of. It is extracted from a step's transitions before the
+/// commit consumes them.
 #[derive(PartialEq)]
 pub(super) enum Change {
-    /// The record at this position is new, or has a further signature or vote.
+    /// The record at this position is new, or has gained a signature or a vote.
     Record(ConversationId, u64),
-    /// The conversation may be a new invitation.
+    /// The engine has started watching this conversation, which may be a new invitation.
     Watched(ConversationId),
 }
 
-/// Lists each change once.
+/// Returns the changes in `transitions` that views must be notified of, without duplicates.
 pub(super) fn changes_of(transitions: &[Transition]) -> Vec<Change> {
     let mut changes = Vec::new();
     for transition in transitions {
@@ -36,7 +39,9 @@ pub(super) fn changes_of(transitions: &[Transition]) -> Vec<Change> {
 }
 
 impl Driver {
-    /// Call it before the step's other events. A certified post leaves `Endpoint.state`, and a view must have its record by then.
+    /// Notifies conversation views of what a step has committed. Call this before emitting the step's other
+    /// events, because a view must have a certified post's record by the time the post is removed from
+    /// `Endpoint.state`.
     pub(super) fn report_to_views(&self, changes: &[Change], step: &Step) {
         if !self.observer.has_views() {
             return;

@@ -20,8 +20,9 @@ impl Driver {
         }
     }
 
-    /// Call it before `report_post`. Otherwise a member that reads a notice and its replacement in one batch would never
-    /// report what the others were shown.
+    /// Emits an event for a post's originally announced content, if different content has replaced it. Call
+    /// this before `report_post`. Otherwise a member that reads a post notice and its replacement in one
+    /// batch would never report what the other members saw.
     pub(super) fn report_replaced_notice(&self, key: &PostKey, effects: &[Effect]) {
         if let Some(notice) = self.progress.replaced_notice(key, effects)
             && let Some(membership) = self.engine.membership(&key.0)
@@ -50,7 +51,8 @@ impl Driver {
         }
     }
 
-    /// `None` reports the end of the stall.
+    /// Emits an event that describes what a stalled conversation is waiting for. `None` means that the stall
+    /// has ended.
     pub(super) fn report_stall(&self, id: &ConversationId, stall: Option<&Stall>) {
         if let Some((address, membership)) = self.address_and_members(id) {
             let waits = stall.map(|stall| stall_wait(membership, stall));
@@ -58,7 +60,8 @@ impl Driver {
         }
     }
 
-    /// `None` reports the end of the recovery.
+    /// Emits an event with the progress of a conversation's recovery. `None` means that the recovery has
+    /// ended.
     pub(super) fn report_recovery(&self, id: &ConversationId, recovery: Option<&RecoveryState>) {
         if let Some((address, membership)) = self.address_and_members(id) {
             let waits = recovery.map(|state| recovery_wait(membership, state));
@@ -66,7 +69,7 @@ impl Driver {
         }
     }
 
-    /// `Conversation` in `ts/rules/types.ts`.
+    /// Builds the JSON for a `Conversation`, as declared in `ts/rules/types.ts`.
     pub(super) fn conversation_json(&self, view: &ConversationView<'_>) -> serde_json::Value {
         let (state, detail) = state(view.status);
         let feed = Feed::Conversation(*view.membership.conversation_id());
@@ -81,7 +84,8 @@ impl Driver {
         })
     }
 
-    /// `RawWait` in `ts/wasm/results.ts`, for the conversation at a canonical address.
+    /// Describes what the conversation at a canonical address is waiting for, as a `RawWait` (see
+    /// `ts/wasm/results.ts`).
     pub(super) fn awaited_json(&self, address: &str) -> Option<serde_json::Value> {
         let membership = self.locate(address)?;
         let awaited = self.engine.awaited(membership.conversation_id())?;
@@ -92,13 +96,14 @@ impl Driver {
         }))
     }
 
-    /// A conversation's canonical address and its members. `None` if the engine has dropped the conversation.
+    /// Returns a conversation's canonical address and membership, or `None` if the engine has dropped the
+    /// conversation.
     pub(super) fn address_and_members(&self, id: &ConversationId) -> Option<(String, &Membership)> {
         let membership = self.engine.membership(id)?;
         Some((canonical_address(membership, &self.local_id)?, membership))
     }
 
-    /// The members of the stored conversation at a canonical address.
+    /// Returns the membership of the stored conversation at a canonical address.
     pub(super) fn locate(&self, address: &str) -> Option<&Membership> {
         let mut located = self.located.borrow_mut();
         if let Some(id) = located.get(address) {
@@ -117,7 +122,7 @@ pub(super) fn addresses(membership: &Membership, members: &[AgentId]) -> Vec<Str
     cards.map(|card| agent_address(card.agent_name())).collect()
 }
 
-/// The addresses of all members, in canonical order.
+/// Returns the addresses of all members, in canonical order.
 pub(super) fn member_addresses(membership: &Membership) -> Vec<String> {
     membership.names().into_iter().map(agent_address).collect()
 }

@@ -1,15 +1,19 @@
-//! The engine lists the invitations that wait for the host's choice, and the host wants an event when a wait begins or ends.
+//! Turns the engine's list of invitations awaiting the host application's decision into events, emitted when
+//! an invitation starts or stops waiting.
 
 use conclave_conversation::values::ConversationId;
 
 use crate::events::Event;
 
-/// The invitations that were reported as waiting. Each keeps its event, because the engine forgets the members of one that it drops.
+/// The invitations that have been reported as awaiting a decision. Each is kept with its event, because the
+/// engine no longer knows an invitation's members once it has dropped the invitation.
 #[derive(Default)]
 pub(super) struct WaitingInvitations(Vec<(ConversationId, Event)>);
 
 impl WaitingInvitations {
-    /// Takes all invitations that wait now, each with a function that describes it. Emits the waits that began, and then those that ended.
+    /// Replaces the tracked invitations with `waiting`, which pairs each id with a function that builds its
+    /// event. Emits events for the invitations that have started waiting, and then for those that have
+    /// stopped.
     pub(super) fn update(
         &mut self,
         waiting: impl Iterator<Item = (ConversationId, impl FnOnce() -> Option<Event>)>,
@@ -32,7 +36,8 @@ impl WaitingInvitations {
         }
     }
 
-    /// Drops an invitation without an event: it has left the engine's memory, and goes on waiting in the store.
+    /// Stops tracking an invitation that the engine has unloaded. Emits no event, because the invitation is
+    /// still waiting in the store.
     pub(super) fn unload(&mut self, id: &ConversationId) {
         self.0.retain(|(reported, _)| reported != id);
     }

@@ -1,4 +1,5 @@
-//! A connection to one database, and transactions on it. The host provides the database: see `ts/hosts/host.ts`.
+//! A connection to one database, and transactions on it. The host provides the database: see
+//! `ts/hosts/host.ts`.
 
 use std::cell::RefCell;
 
@@ -15,7 +16,7 @@ use crate::platform::reply;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Databases` in `ts/hosts/host.ts`.
+    /// The host's interface for opening databases: `Databases` in `ts/hosts/host.ts`.
     #[derive(Clone)]
     #[wasm_bindgen(typescript_type = "import('./hosts/host.js').Databases")]
     pub type Databases;
@@ -54,7 +55,8 @@ thread_local! {
     static DATABASES: RefCell<Option<Databases>> = const { RefCell::new(None) };
 }
 
-/// Tells the module how to open databases. Call it before any function that names a store.
+/// Sets the implementation that the wasm module uses to open databases. Call this before any function that
+/// accesses a store.
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 pub fn use_databases(databases: Databases) {
@@ -65,7 +67,8 @@ pub fn use_databases(databases: Databases) {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
     Read,
-    /// On completion, the changes are on disk, not only in the operating system's cache.
+    /// A read-write transaction whose changes are on disk when it completes, not just in the operating
+    /// system's cache.
     WriteDurably,
 }
 
@@ -84,8 +87,8 @@ impl Connection {
         opened(databases()?.existing(name)).await
     }
 
-    /// Upgrades the database to `version`, creating it if necessary. Adds the missing tables and applies `changes`,
-    /// atomically.
+    /// Upgrades the database to `version`, creating it if necessary. Atomically adds any missing tables and
+    /// applies `changes`.
     pub(super) async fn upgrade(
         name: &str,
         version: u32,
@@ -97,7 +100,8 @@ impl Connection {
         opened.ok_or_else(|| StoreFailure::new(Code::Closed, "the database is gone again"))
     }
 
-    /// The version for the next upgrade. It only counts upgrades; the layout is in the schema row.
+    /// Returns the database version to use for the next upgrade. This number only counts upgrades; the layout
+    /// version is kept in the schema row.
     pub(super) fn next_version(&self) -> u32 {
         self.database.version() + 1
     }
@@ -121,15 +125,16 @@ impl Connection {
         self.database.tables()
     }
 
-    /// The host's own object for this connection.
+    /// Returns the underlying JavaScript database object.
     pub(super) fn database(&self) -> JsValue {
         JsValue::clone(&self.database)
     }
 
-    /// Reads, decides and writes in one transaction, and waits for it to complete.
+    /// Runs a read-modify-write transaction, and waits for it to complete.
     ///
-    /// `decide` gets the results of `lookups`, in order. Nothing is written if it fails, or if the future is dropped
-    /// before the results arrive. If the future is dropped later, the changes may or may not be written.
+    /// `decide` receives the results of `lookups`, in order, and returns the changes to write. Nothing is
+    /// written if it fails, or if the future is dropped before the results arrive. If the future is dropped
+    /// later, the changes may or may not be written.
     pub(super) async fn transact<T: 'static>(
         &self,
         mode: Mode,
@@ -155,12 +160,12 @@ impl Connection {
             .await
     }
 
-    /// Whether the database has [`answers_now`](Self::answers_now).
+    /// Returns whether the database supports synchronous reads through [`answers_now`](Self::answers_now).
     pub(super) fn answers_at_once(&self) -> bool {
         self.database.read_now_method().is_function()
     }
 
-    /// Like [`answers`](Self::answers), without waiting.
+    /// Runs `lookups` like [`answers`](Self::answers), but synchronously.
     pub(super) fn answers_now(&self, lookups: &[Lookup]) -> Result<Vec<Rows>, StoreFailure> {
         let answers = self
             .database
@@ -184,7 +189,7 @@ impl Connection {
             .await
     }
 
-    /// Closes the connection after its running transaction finishes. Those that wait fail with `closed`.
+    /// Closes the connection once its current transaction finishes. Queued transactions fail with `closed`.
     pub(super) fn close(&self) {
         self.database.set_on_lost(&JsValue::UNDEFINED);
         self.database.close();
@@ -197,7 +202,8 @@ impl Drop for Connection {
     }
 }
 
-/// Turns `decide` into the host's `Decide` callback, and a receiver for its result. Dropping the receiver cancels it.
+/// Wraps `decide` as the host's `Decide` callback, and returns it with a receiver for the result. If the
+/// receiver is dropped before the callback runs, nothing is written.
 fn decider<T: 'static>(
     decide: impl FnOnce(Vec<Rows>) -> Result<(T, Vec<Change>), StoreFailure> + 'static,
 ) -> (JsValue, oneshot::Receiver<Result<T, StoreFailure>>) {
@@ -214,7 +220,8 @@ fn decider<T: 'static>(
     (callback, decision)
 }
 
-/// Waits for a database to open. An opening cannot be cancelled, so a task closes the database if the caller has gone.
+/// Waits for a database to open. Opening cannot be cancelled, so a background task closes the database if the
+/// caller has stopped waiting.
 async fn opened(opening: Promise) -> Result<Option<Watched>, StoreFailure> {
     let (done, outcome) = oneshot::channel();
     let opening = JsFuture::from(opening);
@@ -235,7 +242,7 @@ fn databases() -> Result<Databases, StoreFailure> {
 }
 
 fn names(tables: &[&'static str]) -> Array {
-    // One crossing for all names, in the place of two for each.
+    // Going through JSON crosses the wasm boundary once for all names, instead of twice for each.
     crate::platform::to_js(&tables).unchecked_into()
 }
 
@@ -243,7 +250,7 @@ fn unanswered(_: oneshot::Canceled) -> StoreFailure {
     StoreFailure::new(Code::Closed, "the database did not answer")
 }
 
-/// Converts the host's `ConclaveError`.
+/// Converts a `ConclaveError` thrown by the JavaScript host to a `StoreFailure`.
 pub(crate) fn host_failure(thrown: JsValue) -> StoreFailure {
     let text = |name: &str| Reflect::get(&thrown, &name.into()).ok()?.as_string();
     StoreFailure::of_host(

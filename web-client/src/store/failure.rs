@@ -6,7 +6,7 @@ use conclave_conversation::store::{Corruption, Refusal};
 
 use crate::codes::Code;
 
-/// A failed store operation. It wrote nothing.
+/// An error from a store operation. The transaction that failed wrote nothing.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum StoreFailure {
     /// The store itself failed.
@@ -29,7 +29,7 @@ impl StoreFailure {
         }
     }
 
-    /// The failure of a store whose agent has moved.
+    /// Returns the error for a store whose agent has moved to another store.
     pub(crate) fn moved() -> Self {
         StoreFailure::new(
             Code::Moved,
@@ -37,7 +37,8 @@ impl StoreFailure {
         )
     }
 
-    /// A failure that the host's database reports. A code that no database has becomes `persistence-failed`.
+    /// Converts an error code and message reported by the host's database. Any code that a database is not
+    /// expected to report becomes `persistence-failed`.
     pub(crate) fn of_host(code: &str, message: String) -> Self {
         let codes = [
             Code::StoreUnavailable,
@@ -50,7 +51,7 @@ impl StoreFailure {
         StoreFailure::new(found.unwrap_or(Code::PersistenceFailed), message)
     }
 
-    /// Whether opening again may succeed without any other change.
+    /// Returns whether reopening the store may succeed without any other change.
     pub(crate) fn is_retryable(&self) -> bool {
         matches!(
             self.code(),
@@ -58,7 +59,8 @@ impl StoreFailure {
         )
     }
 
-    /// Returns the code. A rejected transition counts as corruption, as a lost store, or as a failed write.
+    /// Returns the error code. Depending on the reason, a rejected transition maps to `corrupt`, `closed`
+    /// (another writer has changed the store) or `persistence-failed`.
     pub(crate) fn code(&self) -> Code {
         match self {
             StoreFailure::Fault { code, .. } => *code,

@@ -1,7 +1,7 @@
 //! Converts keys and values for JavaScript: a key is an array of its parts, and a value is a `Uint8Array`.
 //!
-//! IndexedDB sorts numbers before strings before arrays, strings by UTF-16 code unit, and a prefix before a longer
-//! array. [`Key`] sorts in the same way.
+//! IndexedDB sorts numbers before strings before arrays, strings by UTF-16 code unit, and a prefix before a
+//! longer array. [`Key`] sorts in the same way.
 
 use conclave_conversation::store::{Key, KeyPart};
 use js_sys::{Array, ArrayBuffer, Uint8Array};
@@ -23,7 +23,7 @@ pub(super) fn to_js(key: &Key) -> Array {
     key.parts()
         .iter()
         .map(|part| match part {
-            // At most 2^53 - 1, so a double holds it exactly.
+            // A numeric key part is at most 2^53 - 1, so an `f64` represents it exactly.
             KeyPart::Number(number) => JsValue::from_f64(*number as f64),
             KeyPart::Text(text) => JsValue::from_str(text),
         })
@@ -56,7 +56,8 @@ fn whole_number(number: f64) -> Option<u64> {
 }
 
 pub(super) fn bytes_from_js(value: &JsValue) -> Result<Vec<u8>, StoreFailure> {
-    // `dyn_ref` would use `instanceof`, which refuses the bytes of another realm.
+    // Avoid `dyn_ref`, because it uses `instanceof`, which rejects a `Uint8Array` from another JavaScript
+    // realm.
     if ArrayBuffer::is_view(value) && value.unchecked_ref::<View>().bytes_per_element() == Some(1) {
         return Ok(value.unchecked_ref::<Uint8Array>().to_vec());
     }

@@ -1,4 +1,5 @@
-//! Migrates a store's database, as the engine's `store::migration` decides. Start at `migrate`.
+//! Migrates a store's database by carrying out the steps that the engine's `store::migration` computes. Start
+//! at `migrate`.
 
 use conclave_conversation::engine::admit_outbox;
 use conclave_conversation::store::migration::MigrationRun;
@@ -15,10 +16,12 @@ use super::{LOCAL, change, store_names};
 use crate::codes::Code;
 use crate::observer::Observer;
 
-/// A row can have 100 KB, and a Durable Object has little memory.
+/// The number of rows to migrate per page. Kept small because a row can reach 100 KB and a Durable Object has
+/// little memory.
 const PAGE_ROWS: u32 = 64;
 
-/// Brings the store with this schema row to the current layout, or continues to. The caller must have exclusive access.
+/// Migrates the store from the layout in `schema` to the current one, or resumes an interrupted migration.
+/// The caller must have exclusive access.
 pub(super) async fn migrate(
     name: &str,
     (connection, _): Watched,
@@ -49,7 +52,8 @@ pub(super) async fn migrate(
     Ok(watched)
 }
 
-/// Checks the outbox, and makes the backup. Returns the writes that flush the journal, which must not hide a migration's rows.
+/// Prepares for a migration by checking the outbox and creating the backup. Returns the writes that flush the
+/// journal, whose entries would otherwise shadow the migrated rows.
 async fn prepare(name: &str, connection: &Connection) -> Result<Vec<Write>, StoreFailure> {
     let journal = read_tables(connection, vec![Table::Journal.name()]).await?;
     let live = ReadThroughRows::new(snapshot_of(journal))?;
@@ -62,7 +66,7 @@ async fn prepare(name: &str, connection: &Connection) -> Result<Vec<Write>, Stor
     Ok(writes)
 }
 
-/// Fails if a waiting message has a wire version that only the older release can send.
+/// Fails if the outbox contains a message in a wire version that only the older release can send.
 async fn check_outbox(connection: &Connection, journal: &Journal) -> Result<(), StoreFailure> {
     let mut next = Some(Key::default());
     while let Some(after) = next {
@@ -87,7 +91,8 @@ async fn rewrite_rows(
             .map_err(|error| StoreFailure::new(Code::Corrupt, error.to_string()))?;
         let changes = writes.into_iter().map(change).collect();
         connection.write(&store_names(), changes).await?;
-        // A Durable Object commits only between tasks. Without this, reaching its limit of CPU time would undo every page.
+        // Yield after each page, because a Durable Object commits only between tasks, and hitting its CPU
+        // time limit would otherwise roll back every page.
         observer.next_task().await;
     }
     Ok(())

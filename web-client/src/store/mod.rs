@@ -1,11 +1,13 @@
-//! An endpoint's store: one database of the host, with the engine's tables and one more for local values.
+//! An endpoint's store: a single database provided by the host, containing the engine's tables plus one for
+//! local values.
 //!
-//! Start at `HostStore::apply`. Each batch of transitions is one transaction with strict durability, so the engine
-//! only sends messages about data that is on disk. The rules are in the engine (`LiveRows::decide`). The
-//! caller must have exclusive access until the store is closed; `ts/tabs` holds a lock for that.
+//! Start at `HostStore::apply`. Each batch of transitions is one transaction with strict durability, so the
+//! engine only sends messages about data that is on disk. The rules for applying transitions are in the
+//! engine (`LiveRows::decide`). The caller must have exclusive access until the store is closed, and
+//! `ts/tabs` holds a lock for that purpose.
 //!
-//! A missing feature of the host causes a typed failure. There is no in-memory fallback, because an endpoint that forgets
-//! what it signed must not sign again.
+//! If the host lacks a required feature, the store fails with a typed error. There is no in-memory fallback,
+//! because an endpoint that forgets what it signed must not sign again.
 
 mod connection;
 mod failure;
@@ -34,25 +36,27 @@ use requests::{Change, Lookup, Rows};
 
 use crate::observer::Observer;
 
-/// The object store for local values: the agent's key, the registration, the pinned Registry key and cards.
+/// The name of the table for local values (data kept outside the engine), such as the agent's key, its
+/// registration, the pinned Registry key and the pinned agent cards.
 const LOCAL: &str = "local";
 
-/// The local value that contains the agent's key and its registration attempt.
+/// The name of the local value that holds the agent's key and its registration request.
 pub(crate) const AGENT: &str = "agent";
 
-/// An open store.
+/// An open store, backed by a database that the JavaScript host provides.
 pub(crate) struct HostStore {
     name: String,
     connection: Connection,
-    /// Empty until [`load`](Self::load). Shared with the transaction that decides a batch.
+    /// The in-memory rows against which transitions are checked. Empty until [`load`](Self::load) is called,
+    /// and shared with the transaction callback that computes a batch's writes.
     live: Rc<RefCell<Box<dyn LiveRows>>>,
     unverified_since: Option<u32>,
     was_started: Cell<bool>,
 }
 
 impl HostStore {
-    /// Opens the store, creating or migrating it if necessary. The caller must have exclusive access. The receiver is
-    /// notified once if the browser or another page closes the database.
+    /// Opens the store, creating or migrating it if necessary. The caller must have exclusive access. The
+    /// returned receiver is notified once if the browser or another page closes the database.
     pub(crate) async fn open(
         name: &str,
         observer: &Observer,
@@ -72,13 +76,14 @@ impl HostStore {
         Ok((store, taken))
     }
 
-    /// The layout that the store was migrated from, if it has a backup and no endpoint has started since.
+    /// Returns the layout version that the store was migrated from, if it has a backup and no endpoint has
+    /// started since the migration.
     pub(crate) fn unverified_since(&self) -> Option<u32> {
         self.unverified_since
     }
 
-    /// Records that the store is verified and that signing may begin. After this, the backup from before a migration
-    /// can no longer be restored.
+    /// Records that the store has been verified and that signing may start. After this, the pre-migration
+    /// backup can no longer be restored.
     pub(crate) async fn mark_started(&self) -> Result<(), StoreFailure> {
         if self.was_started.replace(true) {
             return Ok(());
@@ -89,19 +94,22 @@ impl HostStore {
         self.put_local(Key::new([STARTED]), Vec::new()).await
     }
 
-    /// Marks the store as moved, so that it never opens again. The mark contains the deployment's address.
+    /// Marks the agent as having moved to another store, so that this one never opens again. The deployment's
+    /// address, `url`, is saved in the marker.
     pub(crate) async fn mark_moved(&self, url: String) -> Result<(), StoreFailure> {
         self.put_local(Key::new([MOVED]), url.into_bytes()).await
     }
 
-    /// Reads the engine's rows except the certified records, and keeps a copy. Call it before the first batch.
+    /// Reads the engine's rows, except the certified records and summaries, and keeps a copy in memory. Call
+    /// this before committing the first batch.
     pub(crate) async fn load(&self) -> Result<Snapshot, StoreFailure> {
         let mut tables = Table::ALL.map(Table::name).to_vec();
         let journal = Table::Journal.name();
         tables.retain(|table| {
             ![journal, Table::CertifiedRecords.name(), Table::Summaries.name()].contains(table)
         });
-        // Each table is read in its own transaction. The fence comes first, so that it shows any commit made meanwhile.
+        // Each table is read in its own transaction, so read the journal first. It holds the fence (a commit
+        // counter), which then exposes any commit made during the other reads.
         let mut read = read_tables(&self.connection, vec![journal]).await?;
         read.extend(read_tables(&self.connection, tables).await?);
         let live = MirroredRows::new(snapshot_of(read))?;
@@ -110,12 +118,14 @@ impl HostStore {
         Ok(rows)
     }
 
-    /// Reads the next page of certified records in key order, or the first. It is empty after the last record.
+    /// Reads the page of certified records that follows `key` in key order, or the first page if `key` is
+    /// `None`. Returns an empty page after the last record.
     pub(crate) async fn records_after(&self, key: Option<Key>) -> Result<Rows, StoreFailure> {
         read_page(&self.connection, Table::CertifiedRecords.name(), key).await
     }
 
-    /// Commits a batch: every transition in order and the local values, or nothing. Durable when it returns.
+    /// Atomically commits a batch of transitions, in order, together with the local values in `locals`. The
+    /// batch is durable when this returns.
     pub(crate) async fn apply(
         &self,
         transitions: Vec<Transition>,
@@ -140,7 +150,8 @@ impl HostStore {
     ) -> Result<Vec<Outcome>, StoreFailure> {
         let reads = self.live.borrow().lookups(&transitions);
         let lookups = reads.iter().map(lookup).collect();
-        // The tables to write are not known before the decision, so include them all.
+        // The tables to be written are not known until `decide` runs inside the transaction, so include them
+        // all.
         let tables = store_names();
         let live = Rc::clone(&self.live);
         let decide = move |answers| {
@@ -159,9 +170,11 @@ impl HostStore {
         Ok(self.live.borrow_mut().apply(commit))
     }
 
-    /// Runs `reads` on the database, in one transaction. The result has their rows, and may have others.
+    /// Runs `reads` against the database in one transaction. The result contains the requested rows, and
+    /// possibly others.
     pub(crate) async fn read(&self, mut reads: Vec<Read>) -> Result<Snapshot, StoreFailure> {
-        // The journal in memory will not do: a commit may flush it before the answer arrives.
+        // Read the journal in the same transaction instead of using the in-memory copy, which a commit may
+        // flush before the results arrive.
         reads.push(Journal::lookup());
         let lookups = reads.iter().map(lookup).collect();
         let answers = self
@@ -171,35 +184,37 @@ impl HostStore {
         Ok(MirroredRows::new(found(&reads, answers))?.into_rows())
     }
 
-    /// Closes the connection after its running transaction finishes. Waiting and later calls fail with `closed`.
+    /// Closes the connection once its current transaction finishes. Queued and later calls fail with
+    /// `closed`.
     pub(crate) fn close(&self) {
         self.connection.close();
     }
 
-    /// The open database, for the rows that the host keeps itself. A second connection to a file would fence this one off.
+    /// Returns the open database, so that JavaScript can keep its own rows in it. The connection must be
+    /// shared, because opening a second one to a file would lock this one out.
     pub(crate) fn database(&self) -> wasm_bindgen::JsValue {
         self.connection.database()
     }
 
-    /// Reads a local value.
+    /// Reads a value from the `local` table, which holds data kept outside the engine.
     pub(crate) async fn local(&self, name: &str) -> Result<Option<Vec<u8>>, StoreFailure> {
         self.connection.row(LOCAL, Key::new([name])).await
     }
 
-    /// Reads all local values whose key begins with the part `scope`.
+    /// Reads all values in the `local` table whose key has `scope` as its first part.
     pub(crate) async fn local_below(&self, scope: &str) -> Result<Vec<Vec<u8>>, StoreFailure> {
         let lookup = Lookup::Below(LOCAL, Key::new([scope]));
         let answers = self.connection.answers(&[LOCAL], vec![lookup]).await?;
         Ok(answers.into_iter().flatten().map(|(_, bytes)| bytes).collect())
     }
 
-    /// Stores a local value.
+    /// Writes a value to the `local` table, which holds data kept outside the engine.
     pub(crate) async fn put_local(&self, key: Key, bytes: Vec<u8>) -> Result<(), StoreFailure> {
         let put = Change::Put(LOCAL, key, bytes);
         self.connection.write(&[LOCAL], vec![put]).await
     }
 
-    /// Deletes a local value, if it exists.
+    /// Deletes a value from the `local` table, if it exists.
     pub(crate) async fn delete_local(&self, key: Key) -> Result<(), StoreFailure> {
         let delete = Change::Delete(LOCAL, key);
         self.connection.write(&[LOCAL], vec![delete]).await

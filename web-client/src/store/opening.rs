@@ -1,7 +1,9 @@
-//! Opens, backs up and restores a store's database, as the engine's `store::opening` decides. Start at `open`.
+//! Opens, backs up and restores a store's database, following the decisions of the engine's `store::opening`.
+//! Start at `open`.
 //!
-//! Every creation and migration raises IndexedDB's own version number. That notifies pages that still have the database
-//! open in an older release, and they close it. The layout of the rows is recorded separately, in the schema row.
+//! Every creation and migration increments IndexedDB's own version number. This notifies any pages that still
+//! have the database open in an older release, so that they close it. The layout of the rows is recorded
+//! separately, in the schema row.
 
 use conclave_conversation::store::migration::Layouts;
 use conclave_conversation::store::opening::{Backup, Found, Opening, OpeningRefusal, judge, judge_restore};
@@ -20,20 +22,23 @@ use crate::codes::Code;
 use crate::observer::{Observer, Phase};
 use crate::platform::BrowserRandomness;
 
-/// The local value with the id of the store that the agent's key belongs to.
+/// The name of the local value that holds the id of the store to which the agent's key belongs.
 const STORE_ID: &str = "store";
-/// The local value that marks that an endpoint has started on the store's current layout.
+/// The name of the local value whose presence indicates that an endpoint has started on the store's current
+/// layout.
 pub(super) const STARTED: &str = "started";
-/// The local value that marks that the agent has moved to another store.
+/// The name of the local value whose presence indicates that the agent has moved to another store.
 pub(super) const MOVED: &str = "moved";
-/// An object store that only a backup has. Its one row contains the backup's state.
+/// The name of a table that exists only in a backup database. Its single row holds the backup's state.
 const BACKUP: &str = "backup";
-/// Backup state: complete, and no endpoint has started on the migrated store.
+/// The state of a backup that is complete and still restorable, because no endpoint has started on the
+/// migrated store.
 const COMPLETE: &[u8] = b"complete";
-/// Backup state: emptied, because the migrated store has started. The new layout's number follows this text.
+/// The state of a backup that was emptied because an endpoint has started on the migrated store. The new
+/// layout's version number is appended to this prefix.
 const SUPERSEDED: &str = "superseded by layout ";
 
-/// The layouts that this module opens.
+/// Returns the store layout versions that this build can open.
 pub(super) fn layouts() -> Layouts {
     #[cfg(feature = "store-suite")]
     if super::suite::IS_NEXT_RELEASE.get() {
@@ -44,12 +49,13 @@ pub(super) fn layouts() -> Layouts {
 
 pub(super) struct Opened {
     pub(super) watched: Watched,
-    /// The layout that the store was migrated from, if it has a backup and no endpoint has started since.
+    /// The layout version that the store was migrated from, if it has a backup and no endpoint has started
+    /// since the migration.
     pub(super) unverified_since: Option<u32>,
     pub(super) was_started: bool,
 }
 
-/// The facts about a database that decide how it is opened.
+/// The facts about a database that determine how to open it.
 #[derive(Default)]
 struct Inspection {
     watched: Option<Watched>,
@@ -174,7 +180,8 @@ pub(super) async fn open(name: &str, observer: &Observer) -> Result<Opened, Stor
     }
 }
 
-/// Returns a code for what opening the store would do. Writes and creates nothing.
+/// Returns what opening the store would do: `create`, `reopen`, `migrate`, or the error code that it would
+/// fail with. Does not write or create anything.
 pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
     let mut inspection = Inspection::at(name).await?;
     if inspection.moved.is_some() {
@@ -189,7 +196,8 @@ pub(crate) async fn inspect(name: &str) -> Result<&'static str, StoreFailure> {
     })
 }
 
-/// Whether a store is copied before a migration. A Durable Object's is not: it may fit neither into memory, nor twice into its storage.
+/// Returns whether this store is backed up before a migration. A Durable Object's store is not, because it
+/// may be too large to fit in memory or to be stored twice.
 pub(super) fn has_backups(connection: &Connection) -> bool {
     !connection.answers_at_once()
 }
@@ -238,8 +246,8 @@ pub(super) async fn supersede_backup(name: &str) -> Result<(), StoreFailure> {
     replace(&connection, &backup_stores(), vec![mark]).await
 }
 
-/// Restores the backup in one transaction, if no endpoint has started since the migration. The caller must have
-/// exclusive access.
+/// Restores the backup in one transaction, provided that no endpoint has started since the migration. The
+/// caller must have exclusive access.
 pub(crate) async fn restore(name: &str) -> Result<(), StoreFailure> {
     let mut inspection = Inspection::at(name).await?;
     let (backup, state) = backup_of(name).await?;
@@ -262,26 +270,26 @@ async fn replace(
     connection.write(stores, clears.chain(rows).collect()).await
 }
 
-/// Reads every row, including local values. Paging is safe because the caller has exclusive access. The tables are read
-/// concurrently, so that the database keeps working while rows are copied into this module.
+/// Reads every row, including local values. Paging is safe because the caller has exclusive access. The
+/// tables are read concurrently, to keep the database busy while rows are copied into wasm memory.
 async fn read_all(connection: &Connection) -> Result<Vec<(&'static str, Rows)>, StoreFailure> {
     read_tables(connection, stores_of(connection)).await
 }
 
-/// The names of a store's tables, in whichever layout it is.
+/// Returns the names of the tables that the store contains, whatever its layout version.
 fn stores_of(connection: &Connection) -> Vec<&'static str> {
     let tables = tables_of(connection).into_iter().map(Table::name);
     tables.chain([LOCAL]).collect()
 }
 
-/// The engine's tables that a database has.
+/// Returns the engine tables that exist in the database.
 fn tables_of(connection: &Connection) -> Vec<Table> {
     let names = connection.store_names();
     let exists = |table: &Table| names.iter().any(|name| name == table.name());
     Table::ALL.into_iter().filter(exists).collect()
 }
 
-/// Reads whole tables.
+/// Reads all rows of the given tables, concurrently.
 pub(super) async fn read_tables(
     connection: &Connection,
     stores: Vec<&'static str>,
@@ -304,7 +312,7 @@ async fn read_table(
     }
 }
 
-/// Reads the next rows after a key, or the first ones.
+/// Reads the page of rows that follows the key `after`, or the first page if it is `None`.
 pub(super) async fn read_page(
     connection: &Connection,
     store: &'static str,
@@ -316,7 +324,7 @@ pub(super) async fn read_page(
     Ok(answers.into_iter().next().unwrap_or_default())
 }
 
-/// Collects the rows of the engine's tables.
+/// Collects the rows of the engine's tables into a `Snapshot`, skipping any other tables.
 pub(super) fn snapshot_of(rows: Vec<(&'static str, Rows)>) -> Snapshot {
     let mut snapshot = Snapshot::new();
     for (store, rows) in rows {

@@ -1,4 +1,5 @@
-//! The reads and writes inside a transaction, and their form in `ts/hosts/host.ts`.
+//! The reads and writes within a transaction, and their conversion to the forms declared in
+//! `ts/hosts/host.ts`.
 
 use conclave_conversation::store::Key;
 use js_sys::{Array, Uint8Array};
@@ -10,27 +11,27 @@ use super::keys;
 /// The maximum number of rows per page: few enough to read without a noticeable pause.
 pub(super) const PAGE_ROWS: u32 = 512;
 
-/// One read inside a transaction, by the name of a table.
+/// A single read within a transaction. The first field of each variant is the table name.
 pub(super) enum Lookup {
     /// The row at this key.
     Row(&'static str, Key),
-    /// Every row whose key begins with these parts; all of them for the empty key.
+    /// Every row whose key starts with this prefix. The empty key matches all rows.
     Below(&'static str, Key),
-    /// At most this many rows after a key, or the first ones.
+    /// Up to this many rows following a key, or from the start of the table if the key is `None`.
     Page(&'static str, Option<Key>, u32),
 }
 
-/// One change inside a transaction.
+/// A single write within a transaction. The first field of each variant is the table name.
 pub(super) enum Change {
     /// Store the bytes at the key.
     Put(&'static str, Key, Vec<u8>),
     /// Remove the row at the key.
     Delete(&'static str, Key),
-    /// Remove every row.
+    /// Remove every row of the table.
     Clear(&'static str),
 }
 
-/// The rows one lookup found.
+/// The key-value pairs returned by one lookup.
 pub(super) type Rows = Vec<(Key, Vec<u8>)>;
 
 impl Lookup {
@@ -60,7 +61,7 @@ impl Change {
     }
 }
 
-/// Parses the answer to one lookup.
+/// Parses the rows that JavaScript returned for one lookup.
 pub(super) fn rows_from_js(rows: JsValue) -> Result<Rows, StoreFailure> {
     let parse = |row: JsValue| {
         let row: Array = row.unchecked_into();

@@ -1,5 +1,5 @@
-//! Synchronous reads of the store, for an engine that loads its conversations lazily (decision 0074). Only a Durable Object's
-//! database allows them.
+//! Synchronous store reads, for an engine that loads its conversations lazily (decision 0074). Only a Durable
+//! Object's database supports them.
 
 use std::rc::Rc;
 
@@ -8,16 +8,17 @@ use conclave_conversation::store::{Key, Page, Read, ReadThroughRows, Snapshot, S
 use super::requests::{Lookup, Rows};
 use super::{HostStore, LOCAL, StoreFailure, found, lookup};
 
-/// What a lazy engine reads.
+/// The source from which a lazy engine synchronously reads the store's rows.
 pub(crate) struct HostSource(Rc<HostStore>);
 
 impl HostStore {
-    /// Whether the database can be read without waiting.
+    /// Returns whether the database supports synchronous reads, as a Durable Object's does.
     pub(crate) fn answers_at_once(&self) -> bool {
         self.connection.answers_at_once()
     }
 
-    /// A lazy engine needs this instead of [`load`](Self::load). It keeps only the journal in memory.
+    /// Prepares the store for a lazy engine, and returns the source that it reads from. Use this instead of
+    /// [`load`](Self::load); it keeps only the journal in memory.
     pub(crate) fn source(self: &Rc<Self>) -> Result<HostSource, StoreFailure> {
         let journal = [Read::Prefix(Table::Journal, Key::default())];
         let live = ReadThroughRows::new(self.read_now(&journal)?)?;
@@ -25,7 +26,7 @@ impl HostStore {
         Ok(HostSource(Rc::clone(self)))
     }
 
-    /// Reads a local value without waiting.
+    /// Synchronously reads a value from the `local` table.
     pub(crate) fn local_now(&self, key: Key) -> Result<Option<Vec<u8>>, StoreFailure> {
         Ok(self
             .rows_now(Lookup::Row(LOCAL, key))?

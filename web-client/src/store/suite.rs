@@ -1,7 +1,8 @@
-//! Runs the `store_suite` cases against a host's databases, and lets tests add a migration. Built only with the feature
-//! `store-suite`, never for the package.
+//! Runs the `store_suite` cases against a host's databases, and lets tests add a migration. Built only with
+//! the `store-suite` feature, and never included in the published package.
 //!
-//! A failing case panics, which ends this instance of the module. The message goes to the page's console.
+//! A failing case panics, which terminates this wasm instance. The panic message is written to the page's
+//! console.
 
 use std::cell::Cell;
 
@@ -18,7 +19,7 @@ extern "C" {
     #[wasm_bindgen(js_namespace = console, js_name = error)]
     fn say(message: &str);
 
-    /// Provided by the page: simulates a full disk after the first row of the next batch.
+    /// Simulates the disk filling up after the first row of the next batch. Provided by the test page.
     #[wasm_bindgen(js_name = fillDiskForNextBatch)]
     fn fill_disk_for_next_batch();
 }
@@ -30,20 +31,21 @@ thread_local! {
     pub(super) static IS_NEXT_RELEASE: Cell<bool> = const { Cell::new(false) };
 }
 
-/// From now on, this module migrates the stores of this release to an invented next layout.
+/// Makes this wasm instance behave like a future release, which migrates current stores to a made-up next
+/// layout.
 #[wasm_bindgen(js_name = actAsNextRelease)]
 pub fn act_as_next_release() {
     IS_NEXT_RELEASE.set(true);
 }
 
-/// The name of every case.
+/// Returns the names of all cases in the store test suite.
 #[wasm_bindgen(js_name = storeSuiteCases)]
 #[must_use]
 pub fn store_suite_cases() -> Vec<String> {
     CASES.iter().map(|&case| case.to_owned()).collect()
 }
 
-/// Runs one case. Returns false if no case has that name.
+/// Runs one case of the store test suite. Returns `false` if no case has that name.
 #[wasm_bindgen(js_name = runStoreSuiteCase)]
 pub async fn run_store_suite_case(case: String) -> bool {
     std::panic::set_hook(Box::new(|panic| say(&panic.to_string())));

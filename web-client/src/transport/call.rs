@@ -13,7 +13,8 @@ use super::feed::{JsEvent, JsFeed};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `CoreTransport` in `ts/owner/core_transport.ts`. Each method copies the bytes it is given before it returns.
+    /// The connection to the backend: `CoreTransport` in `ts/owner/core_transport.ts`. Each method copies its
+    /// byte arguments before returning.
     #[derive(Clone)]
     #[wasm_bindgen(typescript_type = "import('./owner/core_transport.js').CoreTransport")]
     pub type Transport;
@@ -26,27 +27,29 @@ extern "C" {
         expected_router_instance: Option<String>,
     ) -> Call;
 
-    /// Starts the endpoint's subscription. It must be closed before `listener` is dropped.
+    /// Starts the endpoint's subscription. The returned feed must be closed before `listener` is dropped.
     #[wasm_bindgen(method)]
     pub(super) fn open_feed(this: &Transport, listener: &Closure<dyn FnMut(JsEvent)>) -> JsFeed;
 
-    /// Starts to connect, so that the subscription need not wait for that later.
+    /// Starts connecting in advance, so that the subscription need not wait for the connection later.
     #[wasm_bindgen(method)]
     pub(crate) fn connect_early(this: &Transport);
 
-    /// Ends every back-off and checks every open stream. Call it when the network may have changed.
+    /// Cuts every backoff delay short and checks every open stream. Call this when the network may have
+    /// changed.
     #[wasm_bindgen(method)]
     pub(crate) fn reconnect_now(this: &Transport);
 
-    /// Makes every later call carry a proof. `sign` takes the deployment's identifier and its time in seconds.
+    /// Attaches a proof of the agent's identity to every subsequent call. `sign` creates the proof from the
+    /// deployment's identifier and the deployment's current time in seconds.
     #[wasm_bindgen(method)]
     pub(crate) fn prove_with(this: &Transport, sign: &Closure<dyn FnMut(String, u32) -> String>);
 
-    /// Resolves when the deployment next refuses a proof.
+    /// Resolves the next time the deployment rejects the agent's proof of identity.
     #[wasm_bindgen(method)]
     pub(crate) async fn proof_refused(this: &Transport);
 
-    /// A call under way.
+    /// An in-flight RPC call.
     type Call;
 
     #[wasm_bindgen(method, getter)]
@@ -55,7 +58,7 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn cancel(this: &Call);
 
-    /// An answer if it has a message, and a failure otherwise.
+    /// The result of an RPC call: a response if `message` is set, and a failure otherwise.
     type Outcome;
 
     #[wasm_bindgen(method, getter)]
@@ -71,33 +74,35 @@ extern "C" {
     fn router_instance(this: &Outcome) -> Option<String>;
 }
 
-/// How a call failed. `ts/owner/core_transport.ts` decides this.
+/// The category of a failed call, as classified by `ts/owner/core_transport.ts`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorKind {
-    /// The same call may succeed soon.
+    /// A transient failure, so retrying the call may succeed soon.
     Retryable,
-    /// A rate limit asks for a long wait. Only opening sees this, because a running endpoint waits.
+    /// A rate limit requires a long wait. This surfaces only while the endpoint is opening, because a running
+    /// endpoint waits the limit out.
     RateLimited,
-    /// The deployment itself refused the request.
+    /// The deployment itself rejected the request.
     Refusal,
-    /// The deployment itself refused the credential.
+    /// The deployment itself rejected the credential.
     CredentialRefused,
-    /// Nothing was sent, because the caller's function gave no token. It may give one later.
+    /// Nothing was sent, because the caller's credential function did not provide a token. It may provide one
+    /// later.
     CredentialFailed,
-    /// The deployment answered FAILED_PRECONDITION. Background work tries again.
+    /// The deployment responded with FAILED_PRECONDITION. Background tasks retry the call.
     FailedPrecondition,
-    /// The deployment failed in another way. Background work tries again.
+    /// The deployment failed in some other way. Background tasks retry the call.
     Fault,
 }
 
-/// A call that failed.
+/// The error from a failed RPC call.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct CallError {
     pub(crate) kind: ErrorKind,
-    /// The gRPC code and message, for people.
+    /// The gRPC status code and message, in human-readable form.
     pub(crate) message: String,
-    /// The Router instance that answered, if one did.
+    /// The Router instance that responded, if any.
     pub(crate) router_instance: Option<RouterInstanceId>,
 }
 
@@ -107,7 +112,8 @@ impl Transport {
         Ok(self.unary_expecting::<R>(request, None).await?.0)
     }
 
-    /// Calls a unary RPC that only the `expected` Router instance may run. Also returns the instance that answered.
+    /// Calls a unary RPC that only the `expected` Router instance may execute. Returns the response and the
+    /// instance that sent it.
     pub(crate) async fn unary_expecting<R: Rpc>(
         &self,
         request: &R::Request,
@@ -125,7 +131,7 @@ impl Transport {
     }
 }
 
-/// A running call. Dropping it cancels the call.
+/// A guard for an in-flight call. Dropping it cancels the call.
 struct OpenCall(Call);
 
 impl OpenCall {

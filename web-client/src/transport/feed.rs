@@ -1,4 +1,5 @@
-//! Connects the endpoint to its subscription in `ts/owner/feed.ts`, which owns the streams, positions and retries.
+//! Connects the endpoint to its subscription in `ts/owner/feed.ts`, which owns the streams, positions and
+//! retries.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -11,7 +12,7 @@ use super::call::Transport;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Feed` in `ts/owner/feed.ts`.
+    /// The JavaScript side of the endpoint's subscription: `Feed` in `ts/owner/feed.ts`.
     pub(super) type JsFeed;
 
     #[wasm_bindgen(method)]
@@ -38,7 +39,8 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn close(this: &JsFeed);
 
-    /// `FeedEvent` in `ts/owner/feed.ts`. Its kind says which properties it has.
+    /// An event from the subscription: `FeedEvent` in `ts/owner/feed.ts`. Its `kind` determines which other
+    /// properties are present.
     pub(super) type JsEvent;
 
     #[wasm_bindgen(method, getter)]
@@ -56,7 +58,7 @@ extern "C" {
     #[wasm_bindgen(method, getter)]
     fn reading(this: &JsEvent) -> u64;
 
-    /// `FeedEnvelope` in `ts/owner/backlog.ts`.
+    /// An envelope received from the subscription: `FeedEnvelope` in `ts/owner/backlog.ts`.
     type JsEnvelope;
 
     #[wasm_bindgen(method, getter)]
@@ -78,36 +80,39 @@ extern "C" {
     fn payload(this: &JsEnvelope) -> Vec<u8>;
 }
 
-/// An event of the subscription.
+/// An event from the endpoint's subscription.
 #[derive(Debug)]
 pub(crate) enum FeedEvent {
-    /// The Router was reached.
+    /// The subscription has connected to this Router instance.
     Online { router_instance_id: RouterInstanceId },
-    /// Several attempts to connect have failed. The subscription keeps trying.
+    /// Several connection attempts have failed. The subscription keeps retrying.
     Offline { detail: String, retry_in_ms: u32 },
     /// The deployment rejected the subscription, which has ended.
     Refused { detail: String },
-    /// The deployment has refused the credential for good, for example because another user has signed in.
+    /// The deployment has permanently rejected the credential, for example because another user has signed
+    /// in.
     CredentialRefused { detail: String },
-    /// [`Feeds::take`] has envelopes again.
+    /// New envelopes are available from [`Feeds::take`].
     Readable,
-    /// A feed has missed many envelopes.
+    /// A feed has a large backlog of missed envelopes to catch up on.
     Behind { reading: u64 },
 }
 
-/// The endpoint's subscription to all its feeds. Dropping it closes the subscription.
+/// The endpoint's subscription to all its feeds (its conversations and its invitations topic). Dropping it
+/// closes the subscription.
 pub(crate) struct Feeds {
     js: JsFeed,
-    /// Kept alive for as long as JavaScript may call it.
+    /// The event callback, kept alive for as long as JavaScript may call it.
     _listener: Closure<dyn FnMut(JsEvent)>,
-    /// The watched feeds, each with the engine's number for this reading of it.
+    /// The watched feeds, each mapped to its reading number: the engine's id for the current subscription to
+    /// that feed.
     readings: RefCell<HashMap<Feed, u64>>,
-    /// The same by number.
+    /// The watched feeds by reading number: the inverse of `readings`.
     feeds: RefCell<HashMap<u64, Feed>>,
 }
 
 impl Feeds {
-    /// Connects. `on_event` is never called from inside a method of this type.
+    /// Opens the subscription. `on_event` is never called re-entrantly from a method of this type.
     pub(crate) fn open(transport: &Transport, on_event: impl Fn(FeedEvent) + 'static) -> Self {
         let listener = Closure::new(move |event: JsEvent| on_event(parse(&event)));
         Feeds {
@@ -118,7 +123,8 @@ impl Feeds {
         }
     }
 
-    /// Reads a feed after a position. A feed that is already watched keeps its position.
+    /// Starts reading a feed from just after the position `after`. A feed that is already being watched keeps
+    /// its current position.
     pub(crate) fn watch(&self, feed: Feed, topic: &[u8], after: u64, reading: u64) {
         if self.readings.borrow_mut().insert(feed, reading).is_none() {
             self.feeds.borrow_mut().insert(reading, feed);
@@ -134,17 +140,19 @@ impl Feeds {
         }
     }
 
-    /// Returns the next envelope that has arrived. The feeds are served round robin.
+    /// Removes and returns the next received envelope, serving the feeds round-robin.
     pub(crate) fn take(&self) -> Option<Box<Delivered>> {
         std::iter::from_fn(|| self.js.take()).find_map(|js| self.delivered(&js).map(Box::new))
     }
 
-    /// The feed that has this number, while it is watched.
+    /// Returns the feed that has this reading number (the engine's id for a subscription to it), or `None` if
+    /// it is no longer watched.
     pub(crate) fn feed_of(&self, reading: u64) -> Option<Feed> {
         self.feeds.borrow().get(&reading).copied()
     }
 
-    /// Returns the newest envelopes of a feed, oldest first. [`take`](Self::take) still returns them later.
+    /// Fetches the newest envelopes of a feed, oldest first. They are not consumed, so [`take`](Self::take)
+    /// still returns them later.
     pub(crate) async fn newest(&self, reading: u64) -> Result<Vec<Delivered>, JsValue> {
         let envelopes: js_sys::Array = self.js.newest(reading).await?.unchecked_into();
         let delivered = |js: JsValue| self.delivered(js.unchecked_ref());
@@ -164,12 +172,13 @@ impl Feeds {
         })
     }
 
-    /// Whether the connection is up, and all that the topic had when it was subscribed or that came since was taken.
+    /// Returns whether a feed is caught up: the connection is up, and every envelope that was on the topic at
+    /// subscription time or has arrived since has been taken.
     pub(crate) fn is_read_to_head(&self, reading: u64) -> bool {
         self.js.is_read_to_head(reading)
     }
 
-    /// Reconnects if the open stream comes from another Router instance than this one.
+    /// Reconnects if the open stream is connected to a Router instance other than `instance`.
     pub(crate) fn saw_instance(&self, instance: RouterInstanceId) {
         self.js.saw_instance(&instance.to_string());
     }

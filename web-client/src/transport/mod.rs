@@ -1,7 +1,7 @@
-//! Typed calls, the endpoint's subscription, and publishing.
+//! Typed RPC calls, the endpoint's subscription, and publishing.
 //!
-//! TypeScript moves the bytes and decides what is retried, for this module and for the `Backend` client alike. Start at
-//! `ts/owner/core_transport.ts`.
+//! TypeScript performs the network I/O and decides what to retry, both for this module and for the `Backend`
+//! client. Start at `ts/owner/core_transport.ts`.
 
 mod call;
 mod feed;

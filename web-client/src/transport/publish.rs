@@ -1,4 +1,4 @@
-//! Publishes a bundle to the Router and interprets the response.
+//! Publishes a batch of envelopes to the Router and interprets the response.
 
 use conclave_conversation::binding::{Publication, Wakes};
 use conclave_conversation::engine::{SendOutcome, Transmit};
@@ -13,12 +13,14 @@ use sha2::{Digest as _, Sha256};
 use super::call::{CallError, ErrorKind, Transport};
 use super::query::query;
 
-/// The first byte of a topic of Welcomes. The rest is the installation key.
+/// The first byte of a Welcome topic. The remaining bytes are the installation key.
 const WELCOME_KIND: u8 = 0x01;
 
-/// Makes one attempt. Fails only if the deployment refuses the credential: the engine would blame the message for that.
+/// Makes one attempt to publish the envelopes of `transmit`, and returns the outcome for the engine. Fails
+/// only if the deployment rejects the credential, because the engine would wrongly attribute that outcome to
+/// the message.
 ///
-/// The envelopes are one atomic publish (API-220), and a repetition is the same publish again (API-222).
+/// The envelopes are published atomically (API-220), and a retry is idempotent (API-222).
 pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result<SendOutcome, CallError> {
     let expected = transmit.expected_router_instance_id;
     let envelopes = transmit.envelopes.iter().map(envelope_of).collect();
@@ -48,7 +50,7 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
         for message in messages.by_ref().take(run.len()) {
             digests.push(match is_unchanged {
                 Some(true) => message.digest(),
-                // Any other digest tells the engine that the Router changed the envelope.
+                // A mismatched digest tells the engine that the Router altered the envelope.
                 Some(false) => SignedMessageDigest::from_bytes([0; 32]),
                 None => return Ok(SendOutcome::TransportFailure),
             });
@@ -60,7 +62,8 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
     })
 }
 
-/// Reads the envelope stored at `at`, and encodes it as we do. Used when the receipt's hash differs from ours.
+/// Fetches the envelope stored at sequence id `at`, and re-encodes it for comparison with ours. Used when the
+/// hash in the publish receipt differs from ours.
 async fn read_back(transport: &Transport, topic: &[u8], at: u64) -> Option<Vec<u8>> {
     let stored = query(transport, topic, at.checked_sub(1)?, 1).await.pop()?;
     (stored.meta?.cursor?.sequence_id == at).then_some(stored.envelope?.encode_to_vec())
@@ -95,11 +98,12 @@ fn envelope_of(publication: &Publication) -> ClientEnvelope {
 /// How a publish receipt relates to our envelope.
 #[derive(Debug, PartialEq, Eq)]
 enum Receipt {
-    /// The hash matches our bytes.
+    /// The receipt's hash matches the bytes that we sent.
     Ours,
-    /// Only the topic matches. The backend re-encodes envelopes, so the stored envelope must be read back.
+    /// The topic matches but the hash does not. The backend re-encodes envelopes, so the stored envelope must
+    /// be read back and compared.
     Stored {
-        /// The sequence id.
+        /// The sequence id of the stored envelope.
         at: u64,
     },
     /// The receipt is for another topic, or has no sequence id.
@@ -133,7 +137,7 @@ fn outcome_of_failure(error: &CallError, expected: &RouterInstanceId) -> SendOut
     }
 }
 
-/// The reason for the log, unless the Router has accepted the publish.
+/// Returns a log message that explains why a publish failed, or `None` if the Router accepted it.
 pub(crate) fn why_not_accepted(outcome: &SendOutcome) -> Option<&'static str> {
     match outcome {
         SendOutcome::Accepted { .. } => None,

@@ -7,8 +7,8 @@ use conclave_proto::{Rpc, RpcKind};
 
 use super::call::Transport;
 
-/// The backend's Query, with a response that has only the two kinds of envelope that an endpoint uses. The generated type
-/// would add the decoders of all identity updates to the download.
+/// The backend's `Query` RPC, with a trimmed response type that covers only the two kinds of envelope that an
+/// endpoint uses. The generated type would add the decoders for all identity updates to the wasm binary.
 struct Query;
 
 impl Rpc for Query {
@@ -40,7 +40,8 @@ pub(crate) struct ClientEnvelope {
     welcome_message: Option<WelcomeMessage>,
 }
 
-/// Returns at most `limit` envelopes after the sequence id `after`. Makes one attempt, and returns none if it fails.
+/// Returns up to `limit` envelopes that follow the sequence id `after` on `topic`. Makes a single attempt,
+/// and returns an empty list if it fails.
 pub(crate) async fn query(
     transport: &Transport,
     topic: &[u8],
