@@ -1,7 +1,7 @@
 //! Parses and formats the addresses `agent:NAME` and `group:NAME,NAME,…` ("Addresses and membership").
 //!
-//! Start at `Destination`. Parsing needs only the local name. Resolving needs each named agent's verified card, which
-//! the caller looks up.
+//! Start at `Destination`. Parsing needs only the local name. Resolving needs each named agent's verified
+//! card, which the caller looks up.
 
 use conclave_crypto::agent_card::AgentCard;
 use conclave_crypto::agent_name::{AgentName, AgentNameError};
@@ -14,41 +14,42 @@ use crate::values::{GROUP_MEMBERS_MIN, MEMBERS_MAX, MEMBERS_MIN};
 const AGENT_SCHEME: &str = "agent:";
 const GROUP_SCHEME: &str = "group:";
 
-/// Why an address is rejected, as reported to the host.
+/// The reason for rejecting an address, as reported to the host application.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AddressRefusal {
-    /// `invalid-address`: a syntax error, or an `agent:` address of the local agent.
+    /// `invalid-address`: the address is malformed, or is the local agent's own `agent:` address.
     InvalidAddress,
-    /// A repeated name, or too few or too many members.
+    /// The address repeats a name or has too few or too many members, or the members' agent cards do not form
+    /// a valid membership.
     MembershipInvalid,
-    /// `unknown-agent`: the Registry has no card of that name.
+    /// `unknown-agent`: no agent is registered under one of the names.
     UnknownAgent,
 }
 
-/// What is wrong with an address.
+/// An error from parsing or resolving an address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     /// The address starts with neither `agent:` nor `group:`.
     #[error("an address starts with \"agent:\" or \"group:\"")]
     Scheme,
-    /// A name is not a valid agent name.
+    /// The address contains an invalid agent name.
     #[error("name {index} of the address: {source}")]
     Name {
-        /// The name's index, from 0.
+        /// The zero-based index of the invalid name in the address.
         index: usize,
         /// Why the name is invalid.
         source: AgentNameError,
     },
-    /// `agent:` names the local agent.
+    /// The address is the local agent's own `agent:` address.
     #[error("the address names the local agent itself")]
     OwnAddress,
-    /// A group names an agent twice.
+    /// A group address lists the same agent twice.
     #[error("the group names {0} twice")]
     RepeatedName(AgentName),
-    /// A group has fewer than 2 or more than 32 members in all.
+    /// A group has fewer than 2 or more than 32 members, counting the local agent.
     #[error("the group has {0} members, expected {MEMBERS_MIN} to {MEMBERS_MAX} with the local agent")]
     Size(usize),
-    /// No card is known for a name.
+    /// No agent card was found for this name.
     #[error("no agent is registered as {0}")]
     UnknownAgent(AgentName),
     /// The looked-up cards do not form a valid membership.
@@ -71,7 +72,7 @@ impl AddressError {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Destination {
     local: AgentName,
-    /// 1 to 31 names, sorted by ASCII bytes, without the local name.
+    /// The names of the other members (1 to 31), sorted in ASCII order.
     others: Vec<AgentName>,
 }
 
@@ -108,7 +109,8 @@ impl Destination {
         }
         named.retain(|name| name != local);
         let total = named.len() + 1;
-        // A group with one other agent is that agent's direct address. The local agent alone is invalid.
+        // A group with just one other agent is equivalent to that agent's direct address, but a group of only
+        // the local agent is invalid.
         if !(MEMBERS_MIN..=MEMBERS_MAX).contains(&total) {
             return Err(AddressError::Size(total));
         }
@@ -118,12 +120,13 @@ impl Destination {
         })
     }
 
-    /// The names to look up, ascending by ASCII bytes: everyone but the local agent.
+    /// Returns the names of all members except the local agent, in ASCII order. These are the names whose
+    /// agent cards must be looked up.
     pub fn others(&self) -> &[AgentName] {
         &self.others
     }
 
-    /// Returns the canonical address. Needs no cards.
+    /// Returns the address in canonical form. This does not require the members' agent cards.
     pub fn canonical(&self) -> String {
         if let [other] = self.others.as_slice() {
             return agent_address(other);
@@ -133,11 +136,12 @@ impl Destination {
         group_address(&names)
     }
 
-    /// Builds the membership from the local card and the cards that `card_of` returns.
+    /// Builds the membership from the local agent's card and the cards that `card_of` returns for the other
+    /// members.
     ///
     /// # Errors
-    /// [`AddressError::UnknownAgent`] for the first name without a card (a card with another name counts as none);
-    /// [`AddressError::Membership`] when the cards contradict each other.
+    /// [`AddressError::UnknownAgent`] for the first name without a card (a card for a different name counts
+    /// as missing), or [`AddressError::Membership`] if the cards contradict each other.
     pub fn resolve(
         &self,
         local: &AgentCard,
@@ -158,8 +162,8 @@ pub fn agent_address(name: &AgentName) -> String {
     format!("{AGENT_SCHEME}{name}")
 }
 
-/// Returns a conversation's canonical address for the member `perspective`: the other agent's address if there are two
-/// members, otherwise the full group address.
+/// Returns a conversation's canonical address for the member `perspective`: the other agent's address if
+/// there are two members, otherwise the full group address.
 ///
 /// Returns `None` if `perspective` is not a member.
 pub fn canonical_address(membership: &Membership, perspective: &AgentId) -> Option<String> {

@@ -1,10 +1,13 @@
 #![forbid(unsafe_code)]
-//! The conversation engine: verified messages in, transitions to persist and messages to send out.
+//! The conversation engine: a state machine that takes verified messages, and returns transitions to persist
+//! and messages to send.
 //!
-//! In this crate, *the specification* is Social Harness's "Addressed conversation history". `docs/specifications.md` links
-//! it, and lists where we differ. A title in quotation marks, such as "Addresses and membership", names one of its sections.
+//! In this crate, *the specification* is Social Harness's "Addressed conversation history".
+//! `docs/specifications.md` links to it and lists our deviations. A title in quotation marks, such as
+//! "Addresses and membership", refers to one of its sections.
 //!
-//! The crate has no I/O, clock or randomness. Each module uses only those listed above it.
+//! The crate does no I/O, and has no clock or source of randomness. Each module depends only on those listed
+//! above it.
 //!
 //! | module | purpose |
 //! | - | - |
@@ -20,7 +23,8 @@
 //! | [`engine`] | turns each input into transitions to commit and effects to run; start here |
 //! | [`export`] | verifies an exported history with only the Registry's key |
 
-// No error is dropped in silence: report it, or name it as the reason of an `expect` attribute.
+// Never discard an error silently: either report it, or justify ignoring it in the `reason` of an `expect`
+// attribute.
 #![warn(clippy::let_underscore_must_use)]
 
 pub mod address;

@@ -1,7 +1,8 @@
 //! A conversation's verified, immutable membership.
 //!
-//! A [`Membership`] guarantees that the Registry signed every card, that ids and names are distinct, that the cards are
-//! in canonical order, and that the conversation id and hash derive from exactly these cards.
+//! A [`Membership`] guarantees that the Registry signed every agent card, that ids and names are distinct,
+//! that the cards are in canonical order, and that the conversation id and hash derive from exactly these
+//! cards.
 
 use std::collections::BTreeSet;
 
@@ -18,55 +19,57 @@ use crate::values::{
     MembershipHash, ValueError,
 };
 
-/// Why cards or a descriptor are not a valid membership.
+/// The reason why a list of agent cards or a descriptor is not a valid membership.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MembershipError {
-    /// The bytes are not a descriptor.
+    /// The bytes are not a well-formed membership descriptor.
     #[error(transparent)]
     Malformed(#[from] ValueError),
-    /// Fewer than 2 or more than 32 cards.
+    /// There are fewer than 2 or more than 32 agent cards.
     #[error("{0} members, expected {MEMBERS_MIN} to {MEMBERS_MAX}")]
     Size(usize),
-    /// A card does not verify with the Registry's key.
+    /// An agent card fails verification against the Registry's key.
     #[error("card {index} does not verify under the Registry's key")]
     Card {
-        /// Which card, from 0.
+        /// The zero-based index of the offending card.
         index: usize,
     },
-    /// Two cards of one agent, or cards out of canonical order.
+    /// An agent appears twice, or the agent cards are not in canonical order.
     #[error("card {index} repeats an agent or is out of order")]
     Order {
-        /// Which card, from 0.
+        /// The zero-based index of the offending card.
         index: usize,
     },
     /// Two agents have the same name.
     #[error("two members are named {0}")]
     RepeatedName(AgentName),
-    /// The declared conversation id does not match the cards.
+    /// The declared conversation id does not match the agent cards.
     #[error("the conversation id is not that of the members")]
     ForeignConversation,
-    /// The declared version differs from the first card's.
+    /// The declared wire version differs from that of the first agent card.
     #[error("the version is not that of the first member's card")]
     ForeignVersion,
 }
 
-/// A verified membership.
+/// The verified, immutable set of a conversation's members.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Membership {
     descriptor: MembershipDescriptor,
     hash: MembershipHash,
-    /// In the descriptor's order.
+    /// The members' agent cards, in the same order as in the descriptor.
     cards: Vec<AgentCard>,
     history: WireVersions,
 }
 
 impl Membership {
-    /// Builds a membership from cards in any order. It takes the version of the first card in canonical order.
+    /// Builds a membership from agent cards in any order. Its wire version is that of the first card in
+    /// canonical order.
     ///
-    /// `history` is the set of versions that artifacts of this conversation may carry.
+    /// `history` is the set of wire versions that this conversation's artifacts may carry.
     ///
     /// # Errors
-    /// [`MembershipError::Size`], [`MembershipError::Order`] (a repeated agent), [`MembershipError::RepeatedName`].
+    /// [`MembershipError::Size`], [`MembershipError::Order`] (a repeated agent),
+    /// [`MembershipError::RepeatedName`].
     pub fn from_cards(mut cards: Vec<AgentCard>, history: &WireVersions) -> Result<Self, MembershipError> {
         if !(MEMBERS_MIN..=MEMBERS_MAX).contains(&cards.len()) {
             return Err(MembershipError::Size(cards.len()));
@@ -87,10 +90,10 @@ impl Membership {
         })
     }
 
-    /// Verifies a decoded descriptor with the Registry's pinned key.
+    /// Verifies a decoded descriptor against the Registry's pinned key.
     ///
     /// # Errors
-    /// [`MembershipError`] names the specification's condition that failed.
+    /// [`MembershipError`] identifies which of the specification's conditions failed.
     pub fn verify(
         descriptor: MembershipDescriptor,
         registry: &dyn TrustedKeys,
@@ -114,7 +117,7 @@ impl Membership {
     /// Decodes and verifies a descriptor's canonical bytes.
     ///
     /// # Errors
-    /// As [`verify`](Self::verify), or [`MembershipError::Malformed`].
+    /// The same as [`verify`](Self::verify), plus [`MembershipError::Malformed`].
     pub fn decode(
         bytes: &[u8],
         registry: &dyn TrustedKeys,
@@ -127,92 +130,95 @@ impl Membership {
         )
     }
 
-    /// The descriptor.
+    /// Returns the membership descriptor, which is the membership's wire form.
     pub fn descriptor(&self) -> &MembershipDescriptor {
         &self.descriptor
     }
 
-    /// The conversation.
+    /// Returns the conversation's id.
     pub fn conversation_id(&self) -> &ConversationId {
         &self.descriptor.conversation_id
     }
 
-    /// The descriptor's hash.
+    /// Returns the hash of the membership descriptor.
     pub fn hash(&self) -> &MembershipHash {
         &self.hash
     }
 
-    /// The versions that artifacts of this conversation may carry.
+    /// Returns the wire versions that this conversation's artifacts may carry.
     pub fn history(&self) -> &WireVersions {
         &self.history
     }
 
-    /// How many members there are, 2 to 32.
+    /// Returns the number of members, from 2 to 32.
     #[expect(clippy::len_without_is_empty, reason = "never empty")]
     pub fn len(&self) -> usize {
         self.cards.len()
     }
 
-    /// `q(n)` of this membership.
+    /// Returns the number of members that make up a quorum, which is more than two thirds: `q(n)` in the
+    /// specification.
     pub fn quorum(&self) -> usize {
         quorum(self.len())
     }
 
-    /// Whether a quorum is every member, as with two or three.
+    /// Returns whether a quorum requires every member, as it does with two or three members.
     pub(crate) fn needs_everybody(&self) -> bool {
         self.quorum() == self.len()
     }
 
-    /// Every member's card, ascending by decoded AgentId.
+    /// Returns the members' agent cards, in ascending order of decoded `AgentId`.
     pub fn cards(&self) -> &[AgentCard] {
         &self.cards
     }
 
-    /// Every member's id, ascending by decoded bytes: the recipients of every outer message.
+    /// Returns the members' ids, in ascending order of their decoded bytes. This is the recipient list of
+    /// every outer message.
     pub fn agent_ids(&self) -> Vec<AgentId> {
         self.cards.iter().map(|card| card.agent_id()).collect()
     }
 
-    /// Whether `agent` is a member.
+    /// Returns whether `agent` is a member.
     pub fn contains(&self, agent: &AgentId) -> bool {
         self.card(agent).is_some()
     }
 
-    /// A member's card.
+    /// Returns the agent card of `agent`, or `None` if it is not a member.
     pub fn card(&self, agent: &AgentId) -> Option<&AgentCard> {
         self.index_of(agent).map(|index| &self.cards[index])
     }
 
-    /// The index of a member's card in [`cards`](Self::cards).
+    /// Returns the index of a member's agent card in [`cards`](Self::cards).
     pub fn index_of(&self, agent: &AgentId) -> Option<usize> {
         self.cards
             .binary_search_by(|card| card.agent_id().cmp(agent))
             .ok()
     }
 
-    /// Whether `agent` is one of the two members with the lowest ids, which can compute the conversation's secret.
+    /// Returns whether `agent` is one of the two members with the lowest ids, which can compute the
+    /// conversation's secret.
     pub fn is_among_first_two(&self, agent: &AgentId) -> bool {
         self.cards[..2].iter().any(|card| card.agent_id() == *agent)
     }
 
-    /// The card of the member with that key.
+    /// Returns the agent card of the member whose public key is `key`.
     pub fn card_with_key(&self, key: &conclave_crypto::PublicKey) -> Option<&AgentCard> {
         self.cards.iter().find(|card| card.public_key() == *key)
     }
 
-    /// The card of the member of that name.
+    /// Returns the agent card of the member called `name`.
     pub fn card_named(&self, name: &AgentName) -> Option<&AgentCard> {
         self.cards.iter().find(|card| card.agent_name() == name)
     }
 
-    /// Every member's name, ascending by unsigned ASCII bytes: the order in which they are rendered.
+    /// Returns the members' names in the order in which they are rendered: ascending by unsigned ASCII bytes.
     pub fn names(&self) -> Vec<&AgentName> {
         let mut names: Vec<_> = self.cards.iter().map(AgentCard::agent_name).collect();
         conclave_crypto::sort::by(&mut names, Ord::cmp);
         names
     }
 
-    /// Builds the conversation's first anchor, with the descriptor's version instead of this build's.
+    /// Builds the conversation's first anchor, using the descriptor's wire version rather than this build's.
     pub fn genesis_anchor(&self, router_instance_id: RouterInstanceId) -> GenesisAnchorBody {
         GenesisAnchorBody {
             sharness_version: self.descriptor.sharness_version,
@@ -224,7 +230,7 @@ impl Membership {
     }
 }
 
-/// Verifies that the cards are signed by the Registry, are in canonical order and have distinct names.
+/// Verifies that the agent cards are signed by the Registry, are in canonical order and have distinct names.
 pub(crate) fn verify_cards(
     members: &[EncodedAgentCard],
     registry: &dyn TrustedKeys,

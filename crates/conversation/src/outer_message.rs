@@ -1,5 +1,5 @@
-//! Seals and opens outer messages: plaintexts sealed to all members and signed by the sender ("Direct packets and
-//! Router envelopes").
+//! Seals and opens outer messages: plaintexts sealed to all members and signed by the sender ("Direct packets
+//! and Router envelopes").
 //!
 //! The outer signature proves a packet's sender and integrity. It never counts as evidence.
 
@@ -18,7 +18,7 @@ use crate::values::{Plaintext, PlaintextError};
 /// Why an outer message is rejected or cannot be created.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OuterMessageError {
-    /// The sender is not a member or, when sending, is listed with a different card.
+    /// The sender is not a member or, when sending, the membership lists a different agent card for it.
     #[error("the sender is not a member")]
     NotAMember,
     /// The recipients are not exactly the members.
@@ -27,40 +27,44 @@ pub enum OuterMessageError {
     /// The signature is invalid, or the version is not live.
     #[error("the outer signature does not verify")]
     WrongSignature,
-    /// The body is not sealed to this agent under this sender and MessageId.
+    /// The body cannot be decrypted, because it was not sealed to this agent with this sender and
+    /// `MessageId`.
     #[error("the body does not open")]
     Sealed,
-    /// The opened body is not a protocol plaintext.
+    /// The decrypted body is not a valid protocol plaintext.
     #[error(transparent)]
     Plaintext(#[from] PlaintextError),
-    /// The bytes are neither a packed message nor a short form, or they would rebuild too long a message.
+    /// The bytes are neither a packed message nor a short form, or the message rebuilt from them would be too
+    /// long.
     #[error("the packed or short form is malformed")]
     Form,
-    /// The summary in a short form is not a compact plaintext.
+    /// The summary in a short-form message is not a valid compact plaintext.
     #[error(transparent)]
     Summary(#[from] CompactError),
-    /// The message travels under another hint than its own. Any member can have done that, not only the sender.
+    /// The hint that accompanies the message does not match its content. Any member could have attached the
+    /// wrong hint, not only the sender.
     #[error("the hint is false")]
     FalseHint,
-    /// Sealing or signing failed: the plaintext is too long, or a key does not match its card.
+    /// Sealing or signing failed because the plaintext is too long or a key does not match its agent card.
     #[error("the message could not be sealed and signed")]
     NotSigned,
 }
 
-/// A verified and opened outer message.
+/// A verified and decrypted outer message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OuterMessage {
     /// The member that sent the message.
     pub sender: AgentId,
-    /// Its id.
+    /// The message's id.
     pub message_id: MessageId,
     /// The content, decoded but not yet verified.
     pub plaintext: Plaintext,
 }
 
-/// Seals canonical plaintext bytes to the complete membership under a fresh random MessageId and signs the result.
+/// Seals canonical plaintext bytes to all members under a fresh random `MessageId`, and signs the result.
 ///
-/// `version` is the live version to emit. Store the complete message before sending it: it is never signed again.
+/// `version` is the live wire version to emit. Store the complete message before sending it, because it is
+/// never re-signed.
 ///
 /// # Errors
 /// [`OuterMessageError::NotAMember`], [`OuterMessageError::NotSigned`].
@@ -95,10 +99,10 @@ pub(crate) fn seal_and_sign(
     Ok((signed.map_err(|_| OuterMessageError::NotSigned)?, seal))
 }
 
-/// Verifies, opens and decodes an outer message, as a member of its conversation.
+/// Verifies, decrypts and decodes an outer message, as a member of its conversation.
 ///
 /// # Errors
-/// [`OuterMessageError`]. The sender is at fault: ignore the message and process the next.
+/// Any [`OuterMessageError`] is the sender's fault, so ignore the message and continue with the next.
 pub fn open_outer_message(
     message: &EncodedSignedMessage,
     membership: &Membership,

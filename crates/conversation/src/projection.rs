@@ -18,7 +18,7 @@ kind_literal!(GroupMessageKind = "group");
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct DirectMessage {
-    /// The literal that names this schema.
+    /// The literal `"direct"`, which identifies this schema.
     pub kind: DirectMessageKind,
     /// The post's id, unique per author.
     pub post_id: PostId,
@@ -34,11 +34,11 @@ pub struct DirectMessage {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GroupMessage {
-    /// The literal that names this schema.
+    /// The literal `"group"`, which identifies this schema.
     pub kind: GroupMessageKind,
     /// The post's id, unique per author.
     pub post_id: PostId,
-    /// The canonical address with all members.
+    /// The group's canonical address, which lists all members.
     pub address: String,
     /// The author's `agent:` address.
     pub sender: String,
@@ -67,7 +67,7 @@ macro_rules! unversioned {
 unversioned!(DirectMessage = "direct", GroupMessage = "group");
 
 kind_union! {
-    /// The message projection of a certified record.
+    /// A certified post as it is delivered to the host: the message projection of its record.
     pub enum Message {
         /// A post in a two-member conversation.
         Direct(DirectMessage),
@@ -87,7 +87,8 @@ impl HasContent for Message {
 }
 
 impl Message {
-    /// Builds the message for `recipient`. Returns `None` for a non-member, and for the author, who gets no delivery.
+    /// Builds the message to deliver to `recipient`. Returns `None` if `recipient` is not a member or is the
+    /// author, since authors do not receive their own posts.
     pub fn for_recipient(
         record: &VerifiedCertifiedRecord,
         membership: &Membership,

@@ -6,21 +6,22 @@ use sha2::Sha256;
 
 use super::FramingError;
 
-/// Plaintexts are padded to a multiple of this many bytes, so that "yes" and "no" have one size.
+/// The padding block size. Plaintexts are padded to a multiple of it, so that "yes" and "no" encrypt to the
+/// same length.
 const BLOCK_BYTES: usize = 256;
-/// The content's length precedes the content.
+/// The size of the length prefix that precedes the content in a plaintext.
 const LENGTH_BYTES: usize = 4;
 const TAG_BYTES: usize = 16;
 
 pub(super) type Nonce = [u8; 12];
 
-/// Joins `parts` after the domain separator of `purpose`.
+/// Concatenates the domain separator for `purpose` with `parts`.
 pub(crate) fn separated(purpose: &str, parts: &[&[u8]]) -> Vec<u8> {
     let domain: &[u8] = b"conclave/v1/";
     [domain, purpose.as_bytes(), &[0], &parts.concat()].concat()
 }
 
-/// HKDF-SHA-256 without salt.
+/// Derives a 32-byte key with unsalted HKDF-SHA-256.
 pub(crate) fn derive_key(material: &[u8; 32], info: &[u8]) -> [u8; 32] {
     let mut key = [0; 32];
     Hkdf::<Sha256>::new(None, material)
@@ -29,15 +30,15 @@ pub(crate) fn derive_key(material: &[u8; 32], info: &[u8]) -> [u8; 32] {
     key
 }
 
-/// The most bytes that [`encrypt`] adds.
+/// The maximum number of bytes that [`encrypt`] adds to its content.
 pub(super) const ADDED_BYTES_MAX: usize = LENGTH_BYTES + BLOCK_BYTES - 1 + TAG_BYTES;
 
-/// The length of what [`encrypt`] returns.
+/// Returns the length of [`encrypt`]'s output for content of the given size.
 pub(super) const fn encrypted_length(content_bytes: usize) -> usize {
     (LENGTH_BYTES + content_bytes).next_multiple_of(BLOCK_BYTES) + TAG_BYTES
 }
 
-/// Pads and encrypts `content`, and appends the tag.
+/// Pads and encrypts `content`, and appends the authentication tag.
 pub(super) fn encrypt(key: &[u8; 32], nonce: &Nonce, associated: &[u8], content: &[u8]) -> Vec<u8> {
     let length = encrypted_length(content.len());
     let mut buffer = Vec::with_capacity(length);
@@ -48,7 +49,8 @@ pub(super) fn encrypt(key: &[u8; 32], nonce: &Nonce, associated: &[u8], content:
     buffer
 }
 
-/// Reverses [`encrypt`]. Accepts no other padding, so that a content has one encrypted form.
+/// Reverses [`encrypt`]. Rejects non-canonical padding, so that the same content cannot have two encrypted
+/// forms.
 pub(super) fn decrypt(
     key: &[u8; 32],
     nonce: &Nonce,

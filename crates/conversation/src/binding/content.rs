@@ -1,4 +1,4 @@
-//! The kinds of content in a conversation's envelopes. The first byte tells them apart.
+//! The kinds of content that a conversation's envelopes carry, distinguished by their first byte.
 
 use conclave_crypto::{AgentId, AgentKey, Signature};
 
@@ -18,23 +18,24 @@ pub(super) const NUDGE: u8 = 0x05;
 pub enum TopicContent {
     /// One or more outer messages of the conversation protocol, in order.
     Messages(Vec<HintedMessage>),
-    /// A member confirms the topic.
+    /// A member's signature confirming that it reads this topic.
     Signature(TopicSignature),
-    /// An invitation to a group, on the topic of a direct conversation.
+    /// An invitation to a group, sent on the topic of a direct conversation.
     Invitation(Invitation),
-    /// A member has stopped reading.
+    /// A member's announcement that it has stopped reading because a storage quota is exhausted.
     Full(FullNotice),
-    /// Members confirm where the history ends, for an export.
+    /// A message of the exchange in which members confirm where the history ends, for an export.
     Head(HeadMessage),
-    /// Random bytes that only wake the members that are programs.
+    /// Random bytes whose only purpose is to wake members that are programs.
     Nudge([u8; 16]),
 }
 
 impl TopicContent {
-    /// Decodes the content of an opened envelope.
+    /// Decodes the content of a decrypted envelope.
     ///
     /// # Errors
-    /// [`FramingError::Content`]. The sender is at fault: ignore the envelope.
+    /// [`FramingError::Content`] if the content is malformed or of an unknown kind. The sender is at fault:
+    /// ignore the envelope.
     pub fn parse(content: &[u8]) -> Result<Self, FramingError> {
         let parsed = match content {
             [MESSAGES, rest @ ..] => HintedMessage::split(rest).map(Self::Messages),
@@ -49,7 +50,7 @@ impl TopicContent {
     }
 }
 
-/// A member's promise to read this topic for good.
+/// A member's signed commitment to use this topic for the conversation permanently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicSignature {
     /// The signer's index in the membership.
@@ -59,7 +60,7 @@ pub struct TopicSignature {
 }
 
 impl TopicSignature {
-    /// Signs the topic. Returns `None` if `key` is no member's.
+    /// Signs the topic. Returns `None` if `key` does not belong to a member.
     pub fn sign(membership: &Membership, keys: &TopicKeys, key: &AgentKey) -> Option<Self> {
         Some(Self {
             signer_index: index_of(membership, key)?,
@@ -103,19 +104,21 @@ impl TopicSignature {
     }
 }
 
-/// A member's notice that one of its storage quotas is used up, so that it reads no further until its owner agrees.
+/// A member's signed announcement that one of its storage quotas is exhausted, so it has stopped reading
+/// until its user or host application grants more space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FullNotice {
     /// The signer's index in the membership.
     pub signer_index: u8,
-    /// How many certified records the signer has. The notice is out of date for a member that has more.
+    /// The number of certified records in the signer's history. A member with more records treats the
+    /// announcement as stale.
     pub records: u64,
     /// The signature over the conversation's id and `records`.
     pub signature: Signature,
 }
 
 impl FullNotice {
-    /// Signs a notice. Returns `None` if `key` is no member's.
+    /// Signs the announcement. Returns `None` if `key` does not belong to a member.
     pub fn sign(membership: &Membership, records: u64, key: &AgentKey) -> Option<Self> {
         Some(Self {
             signer_index: index_of(membership, key)?,
@@ -134,7 +137,7 @@ impl FullNotice {
         )
     }
 
-    /// Encodes the notice as the content of an envelope.
+    /// Encodes the announcement as the content of an envelope.
     pub fn encode(&self) -> Vec<u8> {
         [
             &[FULL_NOTICE, self.signer_index][..],

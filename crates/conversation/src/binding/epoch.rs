@@ -1,15 +1,17 @@
-//! The number in a frame that tells the backend which envelopes belong to a conversation's latest post.
+//! The epoch: the frame field that tells the backend which envelopes belong to a conversation's latest post.
 //!
-//! Members lock the same proposal only because they read the same first proposal, and a lock never expires. If retention
-//! deleted that proposal, a returning member could lock another one at the same position, and the conversation would
-//! stop. The backend therefore keeps the envelopes with the highest epoch on their topic (decision 0023).
+//! Members lock the same proposal only because they all read the same proposal first, and a lock never
+//! expires. If retention deleted that proposal, a returning member could lock a different one at the same
+//! position, and the conversation would stall. The backend therefore keeps the envelopes with the highest
+//! epoch on their topic (decision 0023).
 
 use serde::{Deserialize, Serialize};
 
-/// The position of the post that an envelope helps to certify, counted from 1, or 0 if the envelope may expire.
+/// The position of the post that an envelope helps to certify, counted from 1, or 0 if the envelope may
+/// expire.
 ///
-/// Only the first copy of a message carries the position, so that resends do not accumulate at the backend. Receivers
-/// accept any epoch, because it affects only what the backend deletes.
+/// Only the first copy of a message carries the position, so that resends do not accumulate at the backend.
+/// Receivers accept any epoch, because it affects only what the backend deletes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Epoch(u64);
@@ -18,10 +20,10 @@ impl Epoch {
     /// The epoch of an envelope that expires normally.
     pub const NONE: Self = Self(0);
 
-    /// The epoch of a conversation's first post, and of the topic signatures that it needs.
+    /// The epoch of a conversation's first post, and of the topic signatures that the post requires.
     pub const GENESIS: Self = Self::of_post(0);
 
-    /// Returns the epoch of the post that has this index in the history, counted from 0.
+    /// Returns the epoch of the post at the zero-based index `ordinal` in the history.
     pub const fn of_post(ordinal: u64) -> Self {
         Self(ordinal.saturating_add(1))
     }

@@ -1,8 +1,9 @@
 //! Encrypts content into a backend group message: an MLS PrivateMessage in which only the group id, the
 //! [`Epoch`] and the ciphertext vary.
 //!
-//! The nonce is derived from the epoch and the plaintext, so together they have exactly one valid frame. A retry therefore
-//! publishes the same envelope, which the backend stores once, and two different frames never share a nonce.
+//! The nonce is derived from the epoch and the plaintext, so each such pair has exactly one valid frame. A
+//! retry therefore publishes an identical envelope, which the backend deduplicates, and two different frames
+//! never share a nonce.
 
 use conclave_crypto::hook::{self, Operation};
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
@@ -14,22 +15,23 @@ use super::{ConversationTopic, Epoch, Publication, TopicKeys};
 
 /// MLS protocol version 1.0.
 const MLS_VERSION: [u8; 2] = [0x00, 0x01];
-/// `mls_private_message`.
+/// The MLS wire format `mls_private_message`.
 const WIRE_FORMAT: [u8; 2] = [0x00, 0x02];
 /// The variable-size length header of the 16-byte group id.
 const GROUP_ID_HEADER: u8 = 16;
-/// `application`.
+/// The MLS content type `application`.
 const CONTENT_TYPE: u8 = 0x01;
-/// The headers of empty `authenticated_data` and `encrypted_sender_data`.
+/// The length headers of the MLS fields `authenticated_data` and `encrypted_sender_data`, both of which are
+/// empty.
 const EMPTY_VECTORS: [u8; 2] = [0, 0];
-/// Bytes before the epoch.
+/// The byte offset of the epoch within a frame.
 const EPOCH_OFFSET: usize = 2 + 2 + 1 + 16;
-/// Bytes before the ciphertext's header.
+/// The length of a frame's prefix: everything before the ciphertext's length header.
 const PREFIX_LENGTH: usize = EPOCH_OFFSET + 8 + 1 + 2;
-/// The longest variable-size header in use.
+/// The maximum size of the ciphertext's variable-size length header.
 const HEADER_LENGTH_MAX: usize = 4;
 
-/// The most bytes that a frame adds to its content.
+/// The maximum number of bytes that framing and encryption add to the content.
 pub(super) const FRAMING_BYTES_MAX: usize =
     PREFIX_LENGTH + HEADER_LENGTH_MAX + size_of::<Nonce>() + ADDED_BYTES_MAX;
 
@@ -37,7 +39,7 @@ pub(super) const FRAMING_BYTES_MAX: usize =
 pub const FRAME_BYTES_MAX: usize =
     PREFIX_LENGTH + HEADER_LENGTH_MAX + size_of::<Nonce>() + encrypted_length(SIGNED_MESSAGE_BYTES_MAX);
 
-/// Why bytes are not an envelope of the conversation.
+/// The reason why bytes were rejected as an envelope of this conversation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FramingError {
     /// The frame exceeds the size limit.
@@ -49,7 +51,7 @@ pub enum FramingError {
     /// The ciphertext's length header is malformed, not minimal, or does not match the remaining bytes.
     #[error("the ciphertext does not fill the rest of the frame")]
     Length,
-    /// The ciphertext was not made with this conversation's key.
+    /// The ciphertext does not decrypt with this conversation's key.
     #[error("the ciphertext does not open")]
     Cipher,
     /// The plaintext's length field or padding is wrong.
@@ -69,15 +71,17 @@ impl TopicKeys {
         self.seal_with(&self.nonce_for(epoch, content), epoch, content)
     }
 
-    /// Like [`seal`](Self::seal), together with the topic.
+    /// Like [`seal`](Self::seal), but returns the frame together with its topic, ready to publish.
     pub fn publication(&self, epoch: Epoch, content: &[u8]) -> Publication {
         Publication::new(self.topic().as_bytes().to_vec(), self.seal(epoch, content))
     }
 
-    /// Returns the content of a group message's `data`. Accepts any epoch, and verifies no signature.
+    /// Decrypts a group message's `data` and returns its content. Accepts any epoch, and does not verify
+    /// signatures.
     ///
     /// # Errors
-    /// [`FramingError`] for any other frame. The sender is at fault: ignore the envelope and process the next.
+    /// [`FramingError`] if the frame is not valid for this conversation. The sender is at fault: ignore the
+    /// envelope and process the next.
     pub fn open(&self, frame: &[u8]) -> Result<Vec<u8>, FramingError> {
         let (epoch, nonce, encrypted) = self.split(frame)?;
         let operation = Operation::Decode("envelope", &[&self.cipher_key, frame]);
@@ -90,10 +94,11 @@ impl TopicKeys {
         })
     }
 
-    /// Returns a frame's nonce without decrypting. Two frames that open have the same nonce only if they are equal.
+    /// Returns a frame's nonce without decrypting it. Two valid frames share a nonce only if they are
+    /// identical.
     ///
     /// # Errors
-    /// [`FramingError`] if the framing is wrong.
+    /// [`FramingError`] if the framing is invalid.
     pub fn nonce_of(&self, frame: &[u8]) -> Result<[u8; 12], FramingError> {
         Ok(*self.split(frame)?.1)
     }
@@ -110,8 +115,8 @@ impl TopicKeys {
         .concat()
     }
 
-    /// Derives the nonce. It must cover the epoch, which is associated data: authenticating two different prefixes under one
-    /// nonce would reveal that nonce's Poly1305 key.
+    /// Derives the nonce. It must cover the epoch, which is associated data: authenticating two different
+    /// prefixes under one nonce would reveal that nonce's Poly1305 key.
     fn nonce_for(&self, epoch: Epoch, content: &[u8]) -> Nonce {
         let hmac = Hmac::<Sha256>::new_from_slice(&self.nonce_key).expect("HMAC takes a key of any length");
         let hmac = hmac.chain_update(epoch.to_be_bytes());
@@ -150,7 +155,7 @@ fn prefix(topic: &ConversationTopic, epoch: Epoch) -> Vec<u8> {
     prefix
 }
 
-/// Encodes a length below 2^30 as the shortest variable-size header.
+/// Encodes a length below 2^30 as a minimal MLS variable-size length header.
 fn length_header(length: usize) -> Vec<u8> {
     let bytes = (length as u32).to_be_bytes();
     match length {
@@ -170,7 +175,8 @@ mod tests {
         TopicKeys::expand(&ConversationSecret::from_bytes(secret), &[])
     }
 
-    /// Another implementation computed these values, without a conversation's id in the keys' info.
+    /// The expected values come from an independent implementation, with no conversation id in the HKDF
+    /// `info`.
     #[test]
     fn topic_nonce_and_frame_match_the_vectors() {
         for [secret, topic, nonce, digest] in [

@@ -1,4 +1,5 @@
-//! A member's signed statement of where its history ends, and the messages that ask for one (decision 0039).
+//! A member's signed statement of where its history ends, and the messages used to request one (decision
+//! 0039).
 
 use conclave_crypto::{AgentId, AgentKey, IssuedAt, Signature};
 
@@ -15,20 +16,20 @@ pub(super) const HEAD_ANSWER: u8 = 0x12;
 pub struct Head {
     /// The number of certified records.
     pub records: u64,
-    /// The hash of the last one.
+    /// The hash of the last certified record.
     pub record_hash: RecordHash,
 }
 
 impl Head {
-    /// The end of a history without records.
+    /// The head of an empty history.
     pub const EMPTY: Self = Self {
         records: 0,
         record_hash: RecordHash::from_bytes([0; 32]),
     };
 }
 
-/// The posts that a member has beyond its head. Others can keep a post from being certified, so a head alone would let them show
-/// that a member said nothing more.
+/// A summary of the uncertified posts that a member holds beyond its head. Other members can block a post's
+/// certification, so with the head alone they could make it appear that the member had said nothing more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Pending {
     /// The number of the member's own posts that are not certified.
@@ -48,32 +49,35 @@ impl Pending {
     }
 }
 
-/// Why a member signs a head. The signature covers it, so a member that only confirmed cannot be shown as the exporter.
+/// The role in which a member signs a head. The signature covers the role, so a member that only confirmed
+/// cannot be presented as the exporter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HeadRole {
-    /// The member writes an export.
+    /// The member that creates the export.
     Exporter,
-    /// The member answers an exporter's request.
+    /// A member that responds to the exporter's request for confirmation.
     Confirmer,
 }
 
-/// "At this time, I had no certified record after this one, and these posts pending." Well formed, but not verified.
+/// A member's signed claim: "At this time, I had no certified record after this one, and these posts were
+/// pending." It is well formed, but not verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeadStatement {
     /// The signer.
     pub member: AgentId,
     /// The end of the signer's history.
     pub head: Head,
-    /// The signer's posts beyond that end.
+    /// The signer's uncertified posts beyond its head.
     pub pending: Pending,
-    /// The signer's clock, rounded down.
+    /// The time of signing by the signer's clock, rounded down to the second.
     pub time: IssuedAt,
     /// The signature over the role, the membership's hash, the head, the time and the pending posts.
     pub signature: Signature,
 }
 
 impl HeadStatement {
-    /// Signs a head at `unix_ms`. Returns `None` if `key` is no member's, or the time is after the year 9999.
+    /// Signs a head, dated `unix_ms`. Returns `None` if `key` does not belong to a member, or if the time is
+    /// after the year 9999.
     pub fn sign(
         role: HeadRole,
         membership: &Membership,
@@ -92,7 +96,7 @@ impl HeadStatement {
         })
     }
 
-    /// Whether the named member signed the statement in this role, for this conversation.
+    /// Returns whether the statement was validly signed by its `member`, in `role` and for this conversation.
     pub fn verifies(&self, role: HeadRole, membership: &Membership) -> bool {
         let signed = signed(role, membership, &claim(self.head, self.time, self.pending));
         let card = membership.card(&self.member);
@@ -119,21 +123,23 @@ fn claim(head: Head, time: IssuedAt, pending: Pending) -> Vec<u8> {
     .concat()
 }
 
-/// One step of confirming a head. Only the answer is signed: any member may ask, and only members have the topic's key.
+/// A message of the exchange in which members confirm their heads for an export. Only the response is signed,
+/// because any member may send a request and only members hold the topic's key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HeadMessage {
     /// Asks members to sign their heads.
     Request {
         /// The exporter.
         asker: AgentId,
-        /// Bit `i` is set if the member at index `i` is asked.
+        /// The members that should respond: bit `i` selects the member at index `i`.
         member_mask: u32,
-        /// The exporter's clock, in milliseconds. Only the exporter uses it.
+        /// The time of the request by the exporter's clock, in milliseconds. Only the exporter uses it.
         asked_ms: u64,
     },
-    /// Random bytes. A member that reads its own marker has read everything that was published before it.
+    /// Random bytes that a member publishes before it signs its head. Once it reads its own marker back, it
+    /// has read everything published earlier.
     Marker([u8; 16]),
-    /// A statement in the role [`HeadRole::Confirmer`].
+    /// The response to a request: a head statement signed in the role [`HeadRole::Confirmer`].
     Answer(HeadStatement),
 }
 

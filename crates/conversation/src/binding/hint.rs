@@ -1,4 +1,5 @@
-//! What a member can know about an outer message without opening it (decision 0055).
+//! Hints: unsigned labels that describe an outer message, so that a member can skip a redundant one without
+//! decrypting it (decision 0055).
 
 use conclave_crypto::{AgentId, EncodedSignedMessage};
 
@@ -13,33 +14,34 @@ const VOTE: u8 = 4;
 const HEAD: u8 = 5;
 const NOTICE: u8 = 6;
 
-/// The kind of a message and the post that it is about.
+/// An unsigned label giving the kind of a message and the post that it concerns.
 ///
-/// Nobody signs a hint, and any member can publish another's message under a false one. So a hint may only be a reason to
-/// drop a message that would change nothing if the hint were true. A member that opens a message refuses a false hint.
+/// Any member can republish another member's message under a false hint. A hint may therefore only be used to
+/// drop a message that would have no effect if the hint were true. A member that does open the message
+/// rejects it if the hint is false.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hint {
-    /// A message of recovery.
+    /// Any other message, in practice one used for recovery.
     Other,
     /// A proposal of this action.
     Proposal(ActionHash),
     /// A signature on this action.
     Signature(ActionHash),
-    /// This record with its action certificate.
+    /// A copy of this record, with its action certificate.
     Copy(RecordHash),
     /// A durability vote for this record.
     Vote(RecordHash),
-    /// This record with both certificates, which an author sends before its proposal.
+    /// This certified record with both certificates, which an author sends ahead of its proposal.
     Head(RecordHash),
-    /// The notice of this author's post with this id.
+    /// A post notice, identified by the post's author and id.
     Notice(AgentId, PostId),
 }
 
 impl Hint {
-    /// The most bytes of an encoded hint.
+    /// The maximum size of an encoded hint, in bytes.
     pub(super) const BYTES_MAX: usize = 1 + 16 + 32;
 
-    /// The only true hint for a plaintext. Verifies nothing.
+    /// Returns the one correct hint for `plaintext`, without verifying anything.
     pub fn of(plaintext: &Plaintext) -> Self {
         match plaintext {
             Plaintext::Evidence(evidence) => Self::of_evidence(evidence).unwrap_or(Self::Other),
@@ -55,7 +57,8 @@ impl Hint {
         }
     }
 
-    /// A valid statement is canonical JSON, and its first member tells its kind. So it need not be decoded twice.
+    /// Returns the hint for an action signature or a durability vote by scanning its text, which avoids
+    /// decoding it twice. A valid statement is canonical JSON, so its first key identifies its kind.
     fn of_evidence(evidence: &EncodedSignedMessage) -> Option<Self> {
         let mut strings = str::from_utf8(evidence.unverified_body())
             .ok()?
@@ -86,7 +89,7 @@ impl Hint {
         bytes.extend_from_slice(hash);
     }
 
-    /// Removes a hint from the start of `bytes`.
+    /// Decodes a hint from the start of `bytes` and advances past it.
     pub(super) fn read(bytes: &mut &[u8]) -> Option<Self> {
         Some(match take(bytes)? {
             [OTHER] => Self::Other,

@@ -1,11 +1,14 @@
-//! Signs and verifies invitations. An invitation carries all that is needed to verify it, so nothing is looked up.
+//! Signs and verifies invitations. An invitation is self-contained, so verifying it requires no lookups.
+//!
+//! Its meaning depends on what it carries. The *first two* are the members with the lowest ids, who alone can
+//! derive the conversation's secret.
 //!
 //! | cards | secret | meaning |
 //! | - | - | - |
-//! | yes | yes | one of the first two begins the conversation |
-//! | yes | no | another member begins it, and needs the secret |
-//! | no | yes | one of the first two names the secret |
-//! | no | no | a member asks for the secret |
+//! | yes | yes | one of the first two starts the conversation |
+//! | yes | no | another member starts it, and needs the secret |
+//! | no | yes | one of the first two shares the secret |
+//! | no | no | a member requests the secret |
 
 use conclave_crypto::canonical_json::{self, CanonicalJsonError};
 use conclave_crypto::randomness::{Randomness, random_array};
@@ -20,18 +23,21 @@ use super::content::INVITATION;
 use crate::membership::{Membership, MembershipError};
 use crate::values::{ConversationId, MEMBERS_MAX};
 
-/// Maximum bytes of an invitation, sealed or not. A test checks that 32 cards with the longest names fit.
+/// The maximum size of an invitation in bytes, whether encrypted or not. A test checks that 32 agent cards
+/// with the longest names fit.
 pub const INVITATION_BYTES_MAX: usize = 48 * 1_024;
 
-/// Stands for a missing secret.
+/// The placeholder that is encoded when an invitation carries no secret.
 const NO_SECRET: [u8; 32] = [0; 32];
 
-/// How many cards [`MisusedCards`] holds, at 32 bytes each.
+/// The capacity of [`MisusedCards`]. Each entry takes 32 bytes.
 const MISUSED_CARDS_MAX: usize = 1_024;
 
-/// The latest real cards that came with a wrong signature, oldest first.
+/// The genuine agent cards most recently seen as the sender of an invitation with an invalid signature,
+/// oldest first.
 ///
-/// It only decides which check comes first, so that a forgery fails its first verification. No check is skipped.
+/// For these cards the invitation's signature is checked before the card, so that a repeated forgery costs
+/// only one verification. No check is skipped.
 #[derive(Debug, Default)]
 pub struct MisusedCards(Vec<AgentCardDigest>);
 
@@ -60,16 +66,16 @@ pub enum InvitationError {
     /// A field before the cards is missing or invalid.
     #[error("the invitation is malformed before its cards")]
     Malformed,
-    /// The sender's key did not sign the invitation for this receiver.
+    /// The signature is not valid for the sender's key and this receiver.
     #[error("the invitation's signature does not verify")]
     WrongSignature,
-    /// The cards are not a canonical JSON array of cards.
+    /// The `cards` field is not a canonical JSON array of agent cards.
     #[error("the invitation's cards are malformed: {0}")]
     Cards(#[from] CanonicalJsonError),
-    /// The cards are not a valid membership of the declared conversation.
+    /// The agent cards do not form a valid membership of the declared conversation.
     #[error(transparent)]
     Membership(#[from] MembershipError),
-    /// The sender and the receiver are not two of the members.
+    /// The sender and the receiver are not two distinct members of the conversation.
     #[error("the invitation's members do not include both its sender and this agent")]
     NotAMember,
 }
@@ -77,16 +83,17 @@ pub enum InvitationError {
 /// A well-formed invitation that is not verified yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Invitation {
-    /// Random bytes, so that the backend stores and delivers a repeated invitation again.
+    /// Random bytes that make each invitation unique, so that the backend delivers a resent invitation
+    /// instead of deduplicating it.
     pub salt: [u8; 16],
-    /// The conversation.
+    /// The conversation that the receiver is invited to.
     pub conversation_id: ConversationId,
     secret: Option<ConversationSecret>,
     /// The sender's key.
     pub sender_key: PublicKey,
     /// The sender's signature over the receiver's id and all other fields.
     pub signature: Signature,
-    /// The canonical JSON array of all members' cards, or no bytes.
+    /// The canonical JSON array of all members' agent cards, or empty if they are omitted.
     pub cards: Vec<u8>,
 }
 
@@ -113,7 +120,7 @@ impl Invitation {
         invitation
     }
 
-    /// Decodes an invitation, except for its cards.
+    /// Decodes an invitation, leaving its agent cards unparsed.
     ///
     /// # Errors
     /// [`InvitationError::TooLong`], [`InvitationError::Malformed`].
@@ -139,8 +146,9 @@ impl Invitation {
             .ok_or(InvitationError::Malformed)
     }
 
-    /// The secret that the invitation names. Anybody may have written it: it counts only once the signature is verified,
-    /// and only if the sender is one of the first two.
+    /// Returns the conversation secret that the invitation carries, if any. Anyone could have written it, so
+    /// trust it only after verifying the signature, and only if the sender is one of the two members with the
+    /// lowest ids.
     pub fn unverified_secret(&self) -> Option<ConversationSecret> {
         self.secret
     }
@@ -150,12 +158,12 @@ impl Invitation {
         self.encode_with(self.signature.as_bytes())
     }
 
-    /// The bytes that the sender signs.
+    /// Returns the bytes that the sender signs when inviting `receiver`.
     pub fn signed_bytes(&self, receiver: &AgentId) -> Vec<u8> {
         separated("invitation", &[receiver.as_bytes(), &self.encode_with(&[])])
     }
 
-    /// Verifies the signature alone. That is enough when the membership is already known.
+    /// Verifies only the signature, which is sufficient when the membership is already known.
     ///
     /// # Errors
     /// [`InvitationError::WrongSignature`].
@@ -165,7 +173,8 @@ impl Invitation {
             .map_err(|_| InvitationError::WrongSignature)
     }
 
-    /// Verifies the signature and the cards, cheapest check first. Returns the membership and the sender.
+    /// Verifies the signature and the agent cards, cheapest check first. Returns the membership and the
+    /// sender.
     ///
     /// # Errors
     /// [`InvitationError`]. The sender is at fault: ignore the invitation.
@@ -191,7 +200,7 @@ impl Invitation {
             let card = members[index].verify(registry, history);
             card.map_err(|_| MembershipError::Card { index })
         };
-        // The sender comes first, so that only a registered agent can make us verify the other cards.
+        // Authenticate the sender first, so that only a registered agent can make us verify the other cards.
         let sender_card = if misused.contains(&members[sender]) {
             self.verify_signature(&local.agent_id())?;
             verify_card(sender)?

@@ -1,12 +1,12 @@
-//! The outer messages of an envelope, each with its hint (decision 0055). Start at `HintedMessage`.
+//! Encodes the outer messages in an envelope, each with its hint (decision 0055). Start at `HintedMessage`.
 //!
-//! The content is `0x06`, and then for each message:
+//! The content is `0x06`, followed by these fields for each message:
 //!
 //! | bytes | content |
 //! | - | - |
 //! | 1, 33 or 49 | the [`Hint`]: its kind, and its hash or its author and post id |
 //! | 4 | the length of the form, big-endian |
-//! | n | the form: a short form if the message has one, else the packed message |
+//! | n | the form: a short form if the message has one, otherwise the packed message |
 
 use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{AgentCard, AgentKey, EncodedSignedMessage, WireVersions};
@@ -20,13 +20,14 @@ use crate::membership::Membership;
 use crate::outer_message::{OuterMessage, OuterMessageError, open_outer_message};
 use crate::values::Plaintext;
 
-/// The first byte of the content.
+/// The first byte of envelope content that holds outer messages.
 pub(super) const MESSAGES: u8 = 0x06;
 
-/// The most messages in one envelope. A member handles them in one step.
+/// The maximum number of messages in one envelope. A member processes them all in a single step.
 pub const MESSAGES_PER_ENVELOPE_MAX: usize = 16;
 
-/// An outer message as it travels. Nothing about it is verified before [`open`](Self::open).
+/// An outer message in its wire form, together with its hint. Nothing about it is verified until
+/// [`open`](Self::open).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HintedMessage {
     hint: Hint,
@@ -34,12 +35,13 @@ pub struct HintedMessage {
 }
 
 impl HintedMessage {
-    /// Any bytes under any hint.
+    /// Creates a message from an arbitrary hint and wire form, without validating either.
     pub fn new(hint: Hint, form: Vec<u8>) -> Self {
         Self { hint, form }
     }
 
-    /// Prepares a signed message, whose body `seal` made from `plaintext`. The result is the same every time, so a retry is too.
+    /// Converts a signed message to its wire form, preferring the short form. `seal` must be what produced
+    /// the message's body from `plaintext`. The result is deterministic, so a retry sends identical bytes.
     pub fn of(
         signed: &EncodedSignedMessage,
         seal: &Seal,
@@ -53,27 +55,30 @@ impl HintedMessage {
         }
     }
 
-    /// A message in its packed form. The form is empty, and opens for nobody, if the body is not a sealed body.
+    /// Converts a signed message to its packed form. If the body is not a sealed body, the form is empty and
+    /// no member can open it.
     pub fn packed(hint: Hint, signed: &EncodedSignedMessage) -> Self {
         Self::new(hint, pack(&signed.to_canonical_bytes()).unwrap_or_default())
     }
 
-    /// What the publisher of the envelope says about the message.
+    /// Returns the hint: the envelope publisher's unverified claim about what the message is.
     pub fn hint(&self) -> Hint {
         self.hint
     }
 
-    /// The short form, or the packed message.
+    /// Returns the message's wire bytes, in either short or packed form.
     pub fn form(&self) -> &[u8] {
         &self.form
     }
 
-    /// The most bytes that the message adds to a publish, even in an envelope of its own.
+    /// Returns an upper bound on the bytes that the message adds to a publish, even if it is sent in an
+    /// envelope of its own.
     pub fn published_bytes_max(&self) -> usize {
         FRAMING_BYTES_MAX + 1 + Hint::BYTES_MAX + size_of::<u32>() + self.form.len()
     }
 
-    /// The most signed statements that [`open`](Self::open) rebuilds. Each costs far more than its 64 bytes suggest.
+    /// Returns an upper bound on the number of signed statements that [`open`](Self::open) rebuilds. Each
+    /// takes only 64 bytes on the wire, but is far more expensive to process than that suggests.
     pub fn rebuilt_statements_max(&self, members: usize) -> usize {
         match self.form.first() {
             Some(&SHORT) => short_form::statements_max(self.form.len(), members),
@@ -81,7 +86,7 @@ impl HintedMessage {
         }
     }
 
-    /// Rebuilds, verifies and opens the message as the member with `card`, and checks the hint.
+    /// Rebuilds, verifies and decrypts the message for the member that holds `card`, and checks its hint.
     ///
     /// # Errors
     /// [`OuterMessageError`]. A member is at fault: ignore the message and process the next.
@@ -101,7 +106,8 @@ impl HintedMessage {
                 open_outer_message(&signed, membership, card, key, live)?
             }
         };
-        // Otherwise members that drop the message by its hint, and members that open it, would read different topics.
+        // Reject a false hint. Otherwise members that skip the message because of its hint and members that
+        // open it would see different messages on the same topic.
         if Hint::of(&outer.plaintext) != self.hint {
             return Err(OuterMessageError::FalseHint);
         }
@@ -119,7 +125,7 @@ impl HintedMessage {
         content
     }
 
-    /// Reverses [`join`](Self::join), for the bytes after the first.
+    /// Reverses [`join`](Self::join), given the content without its leading kind byte.
     pub(super) fn split(mut bytes: &[u8]) -> Option<Vec<Self>> {
         let mut messages = Vec::new();
         while messages.len() < MESSAGES_PER_ENVELOPE_MAX {

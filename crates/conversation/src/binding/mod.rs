@@ -1,21 +1,21 @@
 //! Maps conversations onto the backend: private topics, encrypted envelopes and invitations (decision 0023).
 //!
-//! Works on bytes only and is independent of the transport. Start at `topic` and `framing`.
+//! Operates only on bytes, and is independent of the transport. Start at `topic` and `framing`.
 //!
 //! | file | purpose |
 //! | - | - |
 //! | `topic` | derives a conversation's secret, and from it the topic and the keys |
-//! | `framing` | encrypts content into an envelope of that topic |
+//! | `framing` | encrypts content into an envelope for a conversation's topic |
 //! | `epoch` | marks the envelopes of the latest post, which the backend does not delete |
 //! | `content` | the kinds of content that an envelope can carry |
-//! | `message` | the outer messages of an envelope, each with its hint |
-//! | `hint` | what a member can know about a message without opening it |
+//! | `message` | the outer messages in an envelope, each with its hint |
+//! | `hint` | what a member can learn about an outer message without decrypting it |
 //! | `short_form` | sends only the parts of an outer message that a member cannot compute |
 //! | `packing` | removes the base64url layers of an outer message, and restores them |
 //! | `head` | signed statements of where a history ends |
 //! | `invitation` | signs and verifies invitations |
-//! | `sealed_invitation` | encrypts an invitation to its receiver |
-//! | `push` | marks the envelopes that cause a push notification |
+//! | `sealed_invitation` | encrypts an invitation to its recipient |
+//! | `push` | marks the envelopes that trigger a push notification |
 //! | `cipher` | key derivation, padding and encryption |
 
 mod cipher;
@@ -44,19 +44,19 @@ pub use push::{PushKey, Wakes};
 pub use sealed_invitation::{open_invitation, seal_invitation};
 pub use topic::{ConversationSecret, ConversationTopic, TopicKeys};
 
-/// One envelope for the backend.
+/// An envelope to publish to the backend.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Publication {
-    /// The topic. Its first byte is 0 for a group message and 1 for a Welcome.
+    /// The topic to publish to. Its first byte is 0 for a group message and 1 for a Welcome.
     pub topic: Vec<u8>,
     /// The `data` of the group message or the Welcome.
     pub data: Vec<u8>,
-    /// Whom the backend notifies.
+    /// Which subscribers the backend wakes with a push notification.
     pub wakes: Wakes,
 }
 
 impl Publication {
-    /// An envelope that does not ask for a push notification.
+    /// Creates a publication that does not request a push notification.
     pub fn new(topic: Vec<u8>, data: Vec<u8>) -> Self {
         let wakes = Wakes::Nobody;
         Publication { topic, data, wakes }

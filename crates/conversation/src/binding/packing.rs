@@ -1,6 +1,7 @@
 //! Packs an outer message into fewer bytes, and rebuilds its exact text (decision 0055).
 //!
-//! A message's ciphertext is wrapped in base64url three times, which makes it 2.4 times as long. The packed form is:
+//! A message's ciphertext is wrapped in base64url three times, which makes it 2.4 times as long. The packed
+//! form is:
 //!
 //! | bytes | content |
 //! | - | - |
@@ -16,7 +17,8 @@ use super::cipher::take;
 /// The first byte of a packed message.
 const PACKED: u8 = 0x80;
 
-/// What precedes the base64url string in each layer, outermost first: the JWS, its payload, and the sealed body.
+/// The text that precedes the base64url string in each layer, outermost first: the JWS, its payload, and the
+/// sealed body.
 const LAYERS: [&[u8]; 3] = [b"{\"payload\":\"", b",\"body\":\"", b"{\"ciphertext\":\""];
 
 /// Returns the packed form of an outer message, or `None` if its body is not a sealed body.
@@ -39,7 +41,8 @@ pub(super) fn pack(content: &[u8]) -> Option<Vec<u8>> {
     Some(packed)
 }
 
-/// Reverses [`pack`]. Returns `None` if the form is malformed, or its text would be longer than any message.
+/// Reverses [`pack`]. Returns `None` if the form is malformed, or if the rebuilt text would exceed the size
+/// limit of a signed message.
 pub(super) fn unpack(form: &[u8]) -> Option<Vec<u8>> {
     rebuild(form.strip_prefix(&[PACKED])?, &LAYERS).filter(|text| text.starts_with(LAYERS[0]))
 }
@@ -51,7 +54,7 @@ fn rebuild(mut packed: &[u8], layers: &[&[u8]]) -> Option<Vec<u8>> {
     let length = u16::from_be_bytes(take(&mut packed)?);
     let (layer, inner) = packed.split_at_checked(length.into())?;
     let (before, after) = split_after(layer, marker)?;
-    // Otherwise a text would have several packed forms.
+    // The base64url string must be empty here, or the same text would have several packed forms.
     if !str::from_utf8(after).ok()?.starts_with('"') {
         return None;
     }

@@ -1,6 +1,7 @@
-//! Marks the envelopes for which the backend sends a push notification (PUSH; decision 0060). Start at `Wakes`.
+//! Flags the envelopes for which the backend sends a push notification (PUSH; decision 0060). Start at
+//! `Wakes`.
 //!
-//! The marks follow from an envelope's kind and bytes, so a retry publishes an equal envelope.
+//! The flags depend only on an envelope's kind and bytes, so a retry publishes an identical envelope.
 
 use std::fmt;
 
@@ -14,32 +15,36 @@ use super::cipher::separated;
 use super::content::NUDGE;
 use super::{ConversationTopic, Epoch, Publication, TopicKeys};
 
-/// Whom the backend notifies of a group message. It notifies every subscriber of a Welcome, whatever this says.
+/// The push subscribers that the backend notifies of a group message. For a Welcome it notifies every
+/// subscriber, regardless of this value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Wakes {
-    /// `should_push` is false.
+    /// No push notification is sent: `should_push` is false.
     #[default]
     Nobody,
-    /// `should_push` is true and there is no `sender_hmac`. Webhooks are called, and Web Push skips the envelope.
+    /// Only webhooks are called: `should_push` is true, but there is no `sender_hmac`, so Web Push skips the
+    /// envelope.
     Programs,
-    /// `should_push` is true. People and programs are notified, except the sender.
+    /// All people and programs except the sender are notified: `should_push` is true.
     Others {
         /// Tells the backend which subscription is the sender's (PUSH-230).
         sender_hmac: [u8; 32],
     },
 }
 
-/// One agent's key for the `sender_hmac` on one topic. It is the same in all epochs. `Debug` does not show it.
+/// An agent's key for computing the `sender_hmac` on one topic. It is the same in all epochs, and is omitted
+/// from `Debug` output.
 #[derive(Clone)]
 pub struct PushKey([u8; 42]);
 
 impl PushKey {
-    /// Derives the key from the agent's secret. The backend learns it, but cannot link it to the key of another topic.
+    /// Derives the key from the agent's secret. The backend learns it, but cannot link it to the key of
+    /// another topic.
     pub fn derive(key: &AgentKey, topic: &ConversationTopic) -> Self {
         Self::for_topic(key, topic.as_bytes())
     }
 
-    /// Like [`derive`](Self::derive), for a topic of any kind.
+    /// Like [`derive`](Self::derive), but accepts a topic of any kind.
     pub fn for_topic(key: &AgentKey, topic: &[u8]) -> Self {
         let mut bytes = [0; 42];
         Hkdf::<Sha256>::new(None, &key.x25519_secret()[..])
@@ -48,12 +53,12 @@ impl PushKey {
         PushKey(bytes)
     }
 
-    /// The bytes for a subscription's `hmac_keys`.
+    /// Returns the key's bytes, for use in a push subscription's `hmac_keys`.
     pub const fn as_bytes(&self) -> &[u8; 42] {
         &self.0
     }
 
-    /// HMAC-SHA-256 of a group message's `data`.
+    /// Computes the HMAC-SHA-256 of a group message's `data`.
     pub fn sender_hmac(&self, data: &[u8]) -> [u8; 32] {
         let hmac = Hmac::<Sha256>::new_from_slice(&self.0).expect("HMAC takes a key of any length");
         hmac.chain_update(data).finalize().into_bytes().into()
@@ -67,8 +72,8 @@ impl fmt::Debug for PushKey {
 }
 
 impl TopicKeys {
-    /// Like [`publication`](Self::publication), for content that wakes every member except the owner of `push_key`.
-    /// The envelope expires normally.
+    /// Like [`publication`](Self::publication), but the envelope triggers a push notification for every
+    /// member except the holder of `push_key`. It expires normally.
     pub fn waking_publication(&self, content: &[u8], push_key: &PushKey) -> Publication {
         let mut envelope = self.publication(Epoch::NONE, content);
         let sender_hmac = push_key.sender_hmac(&envelope.data);
@@ -76,7 +81,8 @@ impl TopicKeys {
         envelope
     }
 
-    /// Makes a nudge, which only wakes programs. It has random bytes, because the backend stores equal envelopes once.
+    /// Creates a nudge: an envelope that carries no message and only wakes sleeping programs. Its content is
+    /// random, because the backend deduplicates identical envelopes.
     pub fn nudge(&self, randomness: &mut dyn Randomness) -> Publication {
         let random: [u8; 16] = random_array(randomness);
         Publication {

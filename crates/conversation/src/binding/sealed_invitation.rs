@@ -1,4 +1,5 @@
-//! Encrypts an invitation for its receiver's invitation topic. The result does not show the sender.
+//! Encrypts an invitation for publication on the receiver's invitation topic. The result does not reveal the
+//! sender.
 
 use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::{AgentCard, AgentId, AgentKey, PublicKey, invitation_topic, x25519};
@@ -6,10 +7,11 @@ use conclave_crypto::{AgentCard, AgentId, AgentKey, PublicKey, invitation_topic,
 use super::cipher::{Nonce, decrypt, derive_key, encrypt, separated};
 use super::{INVITATION_BYTES_MAX, Invitation, InvitationError, Publication};
 
-/// Each key encrypts one invitation, so the nonce can be fixed.
+/// The all-zero nonce. A fixed nonce is safe because each key encrypts only one invitation.
 const NONCE: Nonce = [0; 12];
 
-/// Encrypts an encoded [`Invitation`] under a fresh key. Returns `None` if the receiver's key is not a curve point.
+/// Encrypts an encoded [`Invitation`] under a fresh key. Returns `None` if the receiver's key is not a curve
+/// point.
 pub fn seal_invitation(
     content: &[u8],
     receiver: &AgentCard,
@@ -24,7 +26,8 @@ pub fn seal_invitation(
     Some(Publication::new(topic.to_vec(), data))
 }
 
-/// Decrypts and decodes the `data` of a Welcome on the receiver's invitation topic. Does not verify the invitation.
+/// Decrypts and decodes the `data` of a Welcome on the receiver's invitation topic. Does not verify the
+/// invitation.
 ///
 /// # Errors
 /// [`InvitationError`]. The sender is at fault: ignore the envelope.

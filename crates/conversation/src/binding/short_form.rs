@@ -1,5 +1,5 @@
-//! Sends only the parts of an outer message that a member cannot compute, and rebuilds the signed message from them
-//! (decision 0055).
+//! The short form of an outer message, which carries only what the receiver cannot compute. The receiver
+//! rebuilds the signed message from it (decision 0055).
 //!
 //! | bytes | content |
 //! | - | - |
@@ -9,8 +9,8 @@
 //! | 64 | the outer signature |
 //! | the rest | the [`Seal`]'s short form, with the [`compact`] plaintext as its summary |
 //!
-//! The signature covers the rebuilt ciphertext and its commitment. So all members that accept one form read one plaintext,
-//! whatever keys a liar has wrapped for them.
+//! The signature covers the rebuilt ciphertext and its commitment, so all members that accept a given form
+//! read the same plaintext, even if a dishonest sender wrapped different keys for them.
 
 use conclave_crypto::hook::{self, Operation};
 use conclave_crypto::sealed_body::Seal;
@@ -28,11 +28,12 @@ pub(super) const SHORT: u8 = 0x81;
 const SIGNATURE_BYTES: usize = 64;
 const HEADER_BYTES: usize = 1 + 1 + 16 + SIGNATURE_BYTES;
 
-/// Change this whenever a plaintext gets other compact bytes. A message in the outbox is shortened again after an upgrade,
-/// and must not encrypt two summaries under one key.
+/// The domain separation label for encrypting the summary (the compact plaintext). Change it whenever the
+/// compact encoding changes: messages in the outbox are shortened again after an upgrade, and two different
+/// summaries must never be encrypted under the same key.
 const LABEL: &[u8] = b"conclave/v1/short-form-1\0";
 
-/// Returns the short form, or `None` if [`open`] would rebuild anything but `signed`.
+/// Returns the short form of `signed`, or `None` if [`open`] could not rebuild the message exactly.
 pub(super) fn shorten(
     signed: &EncodedSignedMessage,
     seal: &Seal,
@@ -52,7 +53,7 @@ pub(super) fn shorten(
     Some(write(sender, signed.message_id(), signature, seal, &summary))
 }
 
-/// Joins the parts of a short form.
+/// Encodes a short form from its fields.
 pub(crate) fn write(
     sender: u8,
     message_id: MessageId,
@@ -64,7 +65,8 @@ pub(crate) fn write(
     [&[SHORT, sender][..], message_id.as_bytes(), signature, &hidden].concat()
 }
 
-/// Rebuilds and verifies a message from the bytes after the first. It uses nothing that differs between members but `key`.
+/// Rebuilds and verifies a message from its short form, given without the leading kind byte. The only
+/// member-specific input to the result is `key`.
 pub(super) fn open(
     mut form: &[u8],
     membership: &Membership,
@@ -99,7 +101,7 @@ pub(super) fn open(
     })
 }
 
-/// Returns a summary's plaintext, and its canonical bytes.
+/// Unpacks a compact summary, and returns the plaintext together with its canonical encoding.
 fn expand(summary: &[u8], membership: &Membership) -> Result<(Plaintext, Vec<u8>), CompactError> {
     let operation = Operation::Decode("summary", &[summary, membership.hash().as_bytes()]);
     hook::run(operation, || {
@@ -109,7 +111,8 @@ fn expand(summary: &[u8], membership: &Membership) -> Result<(Plaintext, Vec<u8>
     })
 }
 
-/// The most statements in a short form of this length. A record has at most three certificates, with that of its anchor.
+/// Returns an upper bound on the number of signed statements in a short form of `form_bytes` bytes. A record
+/// has at most three certificates, including its anchor's.
 pub(super) fn statements_max(form_bytes: usize, members: usize) -> usize {
     let summary_bytes = form_bytes.saturating_sub(HEADER_BYTES + Seal::short_form_length(members));
     (summary_bytes / SIGNATURE_BYTES).min(3 * members)

@@ -1,7 +1,7 @@
 //! Derives a conversation's secret, and from the secret its topic and keys.
 //!
-//! The secret is a function of the membership, so members never have to agree on it. Only the *first two*, the members
-//! with the lowest ids, can compute it. They name it to the other members in invitations.
+//! The secret is a function of the membership, so members never have to negotiate it. Only the *first two*,
+//! the members with the lowest ids, can compute it. They send it to the other members in invitations.
 
 use std::fmt;
 
@@ -17,26 +17,27 @@ use crate::values::ConversationId;
 /// The topic kind of group messages.
 const GROUP_MESSAGE_KIND: u8 = 0x00;
 
-/// The secret that all members of one conversation share. `Debug` does not show it.
+/// The secret shared by all members of a conversation. It is omitted from `Debug` output.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct ConversationSecret([u8; 32]);
 
 impl ConversationSecret {
-    /// Computes the secret. Returns `None` unless `key` belongs to one of the first two and the other one's key is a
-    /// curve point.
+    /// Derives the secret by key agreement between the two members with the lowest ids. Returns `None` if
+    /// `key` belongs to neither of them, or if the other member's key is not a curve point.
     pub fn derive(membership: &Membership, key: &AgentKey) -> Option<Self> {
         let first_two = &membership.cards()[..2];
         let own = first_two
             .iter()
             .position(|card| card.public_key() == key.public_key())?;
         let other = first_two[1 - own].public_key();
-        // This value opens every conversation with the same first two, so it must not leave this function.
+        // This value unlocks every conversation that has the same first two members, so it must not leave
+        // this function.
         let shared = other.shared_secret(&key.x25519_secret())?;
         let info = separated("conversation-secret", &[membership.conversation_id().as_bytes()]);
         Some(Self(derive_key(&shared, &info)))
     }
 
-    /// A secret that another member named.
+    /// Wraps a secret received from another member.
     pub const fn from_bytes(bytes: [u8; 32]) -> Self {
         Self(bytes)
     }
@@ -68,12 +69,13 @@ impl<'de> Deserialize<'de> for ConversationSecret {
     }
 }
 
-/// Where a conversation's envelopes are published: `0x00` and a 16-byte group id derived from its secret.
+/// The topic on which a conversation's envelopes are published: `0x00` followed by a 16-byte group id derived
+/// from the conversation's secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConversationTopic([u8; 17]);
 
 impl ConversationTopic {
-    /// The topic that [`as_bytes`](Self::as_bytes) gave.
+    /// Restores a topic from the output of [`as_bytes`](Self::as_bytes).
     pub const fn from_bytes(bytes: [u8; 17]) -> Self {
         ConversationTopic(bytes)
     }
@@ -83,14 +85,14 @@ impl ConversationTopic {
         &self.0
     }
 
-    /// The MLS group id, the topic without its kind.
+    /// Returns the MLS group id: the topic without its leading kind byte.
     pub fn group_id(&self) -> [u8; 16] {
         let [_, group_id @ ..] = self.0;
         group_id
     }
 }
 
-/// A conversation's topic, and the keys of its envelopes. `Debug` does not show them.
+/// A conversation's topic, and the keys that encrypt its envelopes. They are omitted from `Debug` output.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TopicKeys {
     secret: ConversationSecret,
@@ -101,10 +103,10 @@ pub struct TopicKeys {
 }
 
 impl TopicKeys {
-    /// Derives the topic and the keys.
+    /// Derives the topic and the keys from the conversation's secret.
     ///
-    /// They also depend on the conversation. Otherwise a member could name one group's secret for another group, and
-    /// put both on one topic.
+    /// The conversation id is also an input. Otherwise a member could send one group's secret as that of
+    /// another group, and put both on the same topic.
     pub fn new(secret: &ConversationSecret, conversation_id: &ConversationId) -> Self {
         Self::expand(secret, conversation_id.as_bytes())
     }
@@ -127,23 +129,25 @@ impl TopicKeys {
         }
     }
 
-    /// Computes the keys as one of the first two; see [`ConversationSecret::derive`].
+    /// Derives the keys for one of the two members with the lowest ids. Returns `None` in the same cases as
+    /// [`ConversationSecret::derive`].
     pub fn derive(membership: &Membership, key: &AgentKey) -> Option<Self> {
         let secret = ConversationSecret::derive(membership, key)?;
         Some(Self::new(&secret, membership.conversation_id()))
     }
 
-    /// The secret that the keys come from.
+    /// Returns the secret from which the keys were derived.
     pub const fn secret(&self) -> ConversationSecret {
         self.secret
     }
 
-    /// The topic.
+    /// Returns the conversation's topic.
     pub const fn topic(&self) -> ConversationTopic {
         self.topic
     }
 
-    /// The value that stands for the secret in a [`TopicSignature`](super::TopicSignature).
+    /// Returns the check value that a [`TopicSignature`](super::TopicSignature) signs in place of the secret
+    /// itself.
     pub const fn check(&self) -> &[u8; 32] {
         &self.check
     }

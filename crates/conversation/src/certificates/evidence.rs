@@ -20,16 +20,16 @@ pub enum Subject {
     Action(ActionHash),
     /// A durability vote.
     Record {
-        /// The record.
+        /// The hash of the record that is voted for.
         record_hash: RecordHash,
-        /// The conversation the vote names.
+        /// The conversation that the vote refers to.
         conversation_id: ConversationId,
-        /// The membership the vote names.
+        /// The hash of the membership that the vote refers to.
         membership_hash: MembershipHash,
     },
-    /// A re-anchor vote. The hash covers the whole body.
+    /// A re-anchor vote, identified by the hash of the whole re-anchor body.
     Reanchor(AnchorHash),
-    /// A catch-up attestation. It belongs to no certificate.
+    /// A catch-up attestation, which is never part of a certificate.
     CatchUp,
 }
 
@@ -70,12 +70,12 @@ pub enum EvidenceError {
     /// A re-anchor vote's declared hash does not match its body.
     #[error("the anchor hash is not that of the re-anchor body")]
     WrongAnchorHash,
-    /// The signature does not verify with the member's card.
+    /// The signature does not verify against the member's agent card.
     #[error("the signature does not verify")]
     WrongSignature,
 }
 
-/// A member's validly signed statement. Only verifying or signing creates one.
+/// A statement with a valid signature from a member. It can only be obtained by verifying or signing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedEvidence {
     statement: EvidenceStatement,
@@ -83,9 +83,9 @@ pub struct VerifiedEvidence {
 }
 
 impl VerifiedEvidence {
-    /// Signs a statement. Signing is deterministic, so the same statement gives the same bytes.
+    /// Signs a statement. Signing is deterministic, so the same statement always produces the same bytes.
     ///
-    /// Returns `None` if the key or the statement's signer does not match the card.
+    /// Returns `None` if the key or the statement's signer does not match `card`.
     pub fn sign(statement: EvidenceStatement, card: &AgentCard, key: &AgentKey) -> Option<Self> {
         if *statement.signer_agent_id() != card.agent_id() {
             return None;
@@ -100,9 +100,11 @@ impl VerifiedEvidence {
         })
     }
 
-    /// Verifies a bare signature on an action signature or durability vote of `card`'s owner.
+    /// Verifies a bare 64-byte signature over `statement`, an action signature or durability vote by the
+    /// holder of `card`.
     ///
-    /// The message is rebuilt from the statement, so it meets all other conditions of [`verify_evidence`].
+    /// The signed message is rebuilt from the statement, so it satisfies the other conditions of
+    /// [`verify_evidence`] by construction.
     pub(crate) fn of_signature(
         statement: EvidenceStatement,
         signature: [u8; 64],
@@ -124,7 +126,7 @@ impl VerifiedEvidence {
         Ok(Self { statement, encoded })
     }
 
-    /// The statement.
+    /// Returns the statement that was signed.
     pub fn statement(&self) -> &EvidenceStatement {
         &self.statement
     }
@@ -145,7 +147,8 @@ impl VerifiedEvidence {
     }
 }
 
-/// Builds the message that signing `statement` gives, around a signature that is not verified. `None` if that is malformed.
+/// Rebuilds the signed message for `statement` using the given signature, without verifying it. Returns
+/// `None` if the result would be malformed.
 pub(crate) fn rebuild_evidence(
     statement: &EvidenceStatement,
     card: &AgentCard,
@@ -160,7 +163,7 @@ pub(crate) fn rebuild_evidence(
 /// Verifies that a signed message is a well-formed statement, signed by a member of `membership`.
 ///
 /// # Errors
-/// [`EvidenceError`] names the specification's condition that failed.
+/// [`EvidenceError`] identifies which of the specification's conditions failed.
 pub fn verify_evidence(
     encoded: &EncodedSignedMessage,
     membership: &Membership,

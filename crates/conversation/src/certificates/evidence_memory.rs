@@ -10,8 +10,8 @@ use crate::values::EvidenceStatement;
 
 /// A size-limited cache of fully verified evidence messages and their statements.
 ///
-/// The key is the digest of the complete signed message. The message contains the digest of its sender's card, so a
-/// cached message was verified with exactly that card.
+/// Entries are keyed by the digest of the complete signed message. The message contains the digest of its
+/// sender's agent card, so a cached message was verified against exactly that card.
 #[derive(Debug, Clone)]
 pub struct EvidenceMemory {
     capacity: usize,
@@ -20,7 +20,8 @@ pub struct EvidenceMemory {
 }
 
 impl EvidenceMemory {
-    /// Enough for the evidence of some thirty posts among 32 members; under a megabyte when full.
+    /// The default capacity: enough for the evidence of about thirty posts among 32 members, and under a
+    /// megabyte when full.
     pub const CAPACITY_DEFAULT: usize = 2_048;
 
     /// Creates a cache of at most `capacity` messages that evicts the oldest first. Zero disables caching.

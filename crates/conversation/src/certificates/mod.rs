@@ -1,8 +1,8 @@
-//! Evidence and certificates: `threshold` defines the quorums, `evidence` verifies one signed statement, `signer_map`
-//! collects statements into a certificate, and `verify` checks a received certificate.
+//! Evidence and certificates: `threshold` defines the quorums, `evidence` verifies one signed statement,
+//! `signer_map` collects statements into a certificate, and `verify` checks a received certificate.
 //!
-//! Statements of different kinds never count together: a [`SignerMap`] accepts statements about one [`Subject`] only,
-//! and the subject determines the kind.
+//! Statements of different kinds never count together: a [`SignerMap`] accepts statements about one
+//! [`Subject`] only, and the subject determines the kind.
 
 mod evidence;
 mod evidence_memory;

@@ -10,14 +10,14 @@ use crate::values::{
     EvidenceMessages, ReanchorCertificate, ReanchorCertificateKind,
 };
 
-/// The result of merging a statement.
+/// The result of merging a statement into a `SignerMap`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Merge {
-    /// The signer was new.
+    /// The statement was added, because the map had none from this signer.
     Added,
-    /// The map already has the same bytes.
+    /// The map already contains the same signed message.
     Existing,
-    /// The map already has different bytes from this signer, and keeps those.
+    /// The map already contains a different signed message from this signer, and keeps that one.
     Different,
 }
 
@@ -34,7 +34,7 @@ pub struct SignerMap {
 }
 
 impl SignerMap {
-    /// An empty map about `subject`.
+    /// Creates an empty map for statements about `subject`.
     pub fn new(subject: Subject) -> Self {
         Self {
             subject,
@@ -42,7 +42,7 @@ impl SignerMap {
         }
     }
 
-    /// What the statements are about.
+    /// Returns the subject that all statements in the map share.
     pub fn subject(&self) -> Subject {
         self.subject
     }
@@ -80,17 +80,18 @@ impl SignerMap {
         self.signers.contains_key(member)
     }
 
-    /// The statement of `member`.
+    /// Returns the statement signed by `member`, if any.
     pub fn get(&self, member: &AgentId) -> Option<&VerifiedEvidence> {
         self.signers.get(member)
     }
 
-    /// The statements, ascending by signer.
+    /// Iterates over the statements in ascending order of signer.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &VerifiedEvidence> {
         self.signers.values()
     }
 
-    /// Whether the signers complete a certificate under `rule` among `members` members.
+    /// Returns whether the statements form a complete certificate under `rule`, in a conversation of
+    /// `members` members.
     pub fn satisfies(&self, rule: &CertificateRule, members: usize) -> bool {
         let of_the_rule = matches!(
             (rule, self.subject),

@@ -2,7 +2,7 @@
 
 use conclave_crypto::identifiers::AgentId;
 
-/// `q(n)`: the quorum size for `n` members (2 to 32).
+/// Returns `q(n)`, the quorum size for `n` members (2 to 32).
 pub const fn quorum(members: usize) -> usize {
     if members < 4 {
         members
@@ -11,34 +11,36 @@ pub const fn quorum(members: usize) -> usize {
     }
 }
 
-/// `f(n)`: how many of `n` members may be Byzantine; none below four.
+/// Returns `f(n)`, the number of Byzantine members that a conversation of `n` members tolerates. It is zero
+/// for fewer than four.
 pub const fn faults(members: usize) -> usize {
     if members < 4 { 0 } else { (members - 1) / 3 }
 }
 
-/// How many *other* members must answer to confirm a catch-up position: `q(n) - 1`.
+/// Returns how many *other* members must respond to confirm a catch-up position: `q(n) - 1`.
 pub const fn readiness_answers(members: usize) -> usize {
     quorum(members) - 1
 }
 
-/// How many durability votes a recovering member needs before it stages a successor: more than `n - q(n)`.
+/// Returns how many durability votes a recovering member needs before it stages a successor to its head:
+/// `n - q(n) + 1`.
 pub const fn conversion_votes(members: usize) -> usize {
     members - quorum(members) + 1
 }
 
-/// Which signers make a certificate complete.
+/// The rule for which members must sign for a certificate to be complete.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CertificateRule {
-    /// Action certificate of GENESIS: every member.
+    /// The action certificate of GENESIS, which every member must sign.
     GenesisAction,
-    /// Action certificate of POST: `q(n)`, the author among them.
+    /// The action certificate of a POST, which needs a quorum that includes the author.
     PostAction {
         /// The post's author.
         author: AgentId,
     },
-    /// Durability certificate: `q(n)`.
+    /// A durability certificate, which needs a quorum.
     Durability,
-    /// Re-anchor certificate: `q(n)`.
+    /// A re-anchor certificate, which needs a quorum.
     Reanchor,
 }
 
@@ -51,7 +53,8 @@ impl CertificateRule {
         }
     }
 
-    /// Whether `signers` distinct members of `members` make a certificate. `has_signed` tells whether a member is among them.
+    /// Returns whether `signers` distinct signers, out of `members` members, satisfy the rule. `has_signed`
+    /// reports whether a given member is among the signers.
     pub(crate) fn is_met(
         &self,
         signers: usize,

@@ -9,18 +9,18 @@ use crate::values::EvidenceMessages;
 /// Why an evidence array is not a valid certificate.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateError {
-    /// More entries than members.
+    /// The array has more entries than the conversation has members.
     #[error("{entries} entries for {members} members")]
     TooMany {
-        /// How many entries there are.
+        /// The number of entries in the array.
         entries: usize,
-        /// How many members there are.
+        /// The number of members in the conversation.
         members: usize,
     },
     /// An entry is not valid evidence from a member.
     #[error("entry {index}: {source}")]
     Evidence {
-        /// Which entry, from 0.
+        /// The zero-based index of the entry.
         index: usize,
         /// Why the entry is invalid.
         #[source]
@@ -29,29 +29,29 @@ pub enum CertificateError {
     /// An entry is of another kind or about another value.
     #[error("entry {index} is a statement about something else")]
     WrongSubject {
-        /// Which entry, from 0.
+        /// The zero-based index of the entry.
         index: usize,
     },
-    /// An entry's signer does not come strictly after the one before.
+    /// An entry's signer does not sort strictly after the previous entry's signer.
     #[error("entry {index} is a repeated signer or out of order")]
     OutOfOrder {
-        /// Which entry, from 0.
+        /// The zero-based index of the entry.
         index: usize,
     },
     /// There are too few signers, or the required signer is missing.
     #[error("{entries} signers do not complete the certificate")]
     Incomplete {
-        /// How many signers there are.
+        /// The number of signers in the array.
         entries: usize,
     },
 }
 
-/// Verifies an array of evidence as a complete certificate about `subject`.
+/// Verifies that an array of evidence forms a complete certificate about `subject`.
 ///
-/// Counts and order are checked before any signature.
+/// The number and order of the entries are checked before any signature.
 ///
 /// # Errors
-/// [`CertificateError`] names the first failing entry.
+/// [`CertificateError`], which identifies the first invalid entry, if there is one.
 pub fn verify_certificate(
     messages: &EvidenceMessages,
     subject: Subject,

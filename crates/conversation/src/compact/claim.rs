@@ -1,4 +1,4 @@
-//! Rebuilds the statement that belongs to a signature.
+//! Rebuilds the statement that a bare signature was made over.
 
 use conclave_crypto::AgentCard;
 
@@ -9,19 +9,20 @@ use crate::values::{
     RecordHash,
 };
 
-/// What a signer states. With the signer and the membership, it determines the signed text.
+/// The claim that a signer makes. Together with the signer and the membership, it fully determines the signed
+/// text.
 #[derive(Clone, Copy, Debug)]
 pub enum Claim<'a> {
-    /// An action signature.
+    /// A signature on the action with this hash.
     Action(ActionHash),
-    /// A durability vote.
+    /// A durability vote for the record with this hash.
     Record(RecordHash),
     /// A vote for the re-anchor with this hash and body.
     Reanchor(AnchorHash, &'a ReanchorBody),
 }
 
 impl Claim<'_> {
-    /// The statement in which `signer` makes this claim, under the membership's version.
+    /// Builds the statement in which `signer` makes this claim, using the membership's wire version.
     pub(crate) fn statement(self, signer: &AgentCard, membership: &Membership) -> EvidenceStatement {
         let sharness_version = membership.descriptor().sharness_version;
         let signer_agent_id = signer.agent_id();

@@ -1,18 +1,20 @@
-//! A binary form of posts, signatures and votes that omits all that follows from the membership (decision 0053). Start at
-//! [`pack`] and [`unpack`].
+//! A binary encoding of posts, signatures and votes that omits everything derivable from the membership
+//! (decision 0053). Start at [`pack`] and [`unpack`].
 //!
-//! A signed statement takes about 1,000 bytes as text, but only its 64-byte signature is information. [`Reader`] rebuilds the
-//! rest, byte for byte. It verifies nothing: its results are as untrusted as decoded text.
+//! A signed statement takes about 1,000 bytes as text, but only its 64-byte signature carries information.
+//! [`Reader`] rebuilds the rest, byte for byte. It verifies nothing, so its results are as untrusted as
+//! decoded text.
 //!
-//! | part | bytes |
-//! | - | - |
-//! | member | its index in the membership (1) |
-//! | post | author (a member), post id (32), predecessor (32), length of the content (2, big-endian), canonical content |
-//! | signatures | one bit for each member, the first member's in the lowest bit; then 64 for each bit that is set |
-//! | anchor | 0 and the Router instance (16); or 1, the instance, the previous anchor (32), the selected record (32), signatures |
+//! - **Member:** its index in the membership (1 byte).
+//! - **Post:** the author (a member), the post id (32 bytes), the predecessor (32), the length of the content
+//!   (2, big-endian), and the canonical content.
+//! - **Signatures:** one bit per member, with the first member in the lowest bit, followed by 64 bytes for
+//!   each bit that is set.
+//! - **Anchor:** either 0 and the Router instance (16 bytes); or 1, the instance, the previous anchor (32),
+//!   the selected record (32), and signatures.
 //!
-//! Every rebuilt value has the version of the membership. A value that would be rebuilt differently has no compact form, so
-//! whoever writes one must read it back and compare.
+//! Every rebuilt value takes the membership's wire version. A value that would not be rebuilt exactly has no
+//! compact form, so code that writes a value must read it back and compare.
 
 mod claim;
 mod plaintext;

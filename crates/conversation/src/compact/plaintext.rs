@@ -1,4 +1,5 @@
-//! The compact form of the six plaintexts that a later post needs: a kind (one byte), and then its parts.
+//! The compact form of the six plaintexts involved in any post after the first: a kind byte, followed by that
+//! kind's fields.
 
 use conclave_crypto::EncodedSignedMessage;
 
@@ -11,23 +12,23 @@ use crate::values::{
     Plaintext, PostId, PostIntent, PostIntentKind, RecordCore, RecordHash,
 };
 
-/// The signer, the action's hash and one signature.
+/// The kind byte of an action signature, followed by the signer, the action's hash and the signature.
 const SIGNATURE: u8 = 0;
-/// The signer, the record's hash and one signature.
+/// The kind byte of a durability vote, followed by the signer, the record's hash and the signature.
 const VOTE: u8 = 1;
-/// The anchor's hash and a post.
+/// The kind byte of a proposal, followed by the anchor's hash and the post.
 const PROPOSAL: u8 = 2;
-/// An anchor, a post and its signatures.
+/// The kind byte of a copy of a staged record, followed by the anchor, the post and its signatures.
 const COPY: u8 = 3;
-/// As a copy, and then the votes.
+/// The kind byte of a certified record, followed by the same fields as `COPY` and then the durability votes.
 const CERTIFIED: u8 = 4;
-/// The author, the post's id, and the content with its length.
+/// The kind byte of a post notice, followed by the author, the post's id and the length-prefixed content.
 const NOTICE: u8 = 5;
 
-/// Returns the bytes from which [`unpack`] rebuilds exactly this plaintext.
+/// Encodes a plaintext in the compact form, from which [`unpack`] rebuilds it exactly.
 ///
-/// Returns `None` if there are none: for a GENESIS, for the messages of recovery, for a version other than the
-/// membership's, and for a value whose hashes or certificates are wrong.
+/// Returns `None` if the plaintext has no compact form: a GENESIS, a recovery message, a value whose version
+/// differs from the membership's, or one with inconsistent hashes or certificates.
 pub fn pack(plaintext: &Plaintext, membership: &Membership) -> Option<Vec<u8>> {
     let mut writer = Writer::new(membership);
     match plaintext {
@@ -61,10 +62,11 @@ pub fn pack(plaintext: &Plaintext, membership: &Membership) -> Option<Vec<u8>> {
     (unpack(&bytes, membership).ok()? == *plaintext).then_some(bytes)
 }
 
-/// Rebuilds a plaintext, and verifies nothing. No two inputs give the same plaintext.
+/// Rebuilds a plaintext from its compact form, without verifying anything. No two inputs produce the same
+/// plaintext.
 ///
 /// # Errors
-/// [`CompactError`] unless the bytes are exactly one compact plaintext of this membership.
+/// [`CompactError`] unless the bytes are exactly one compact plaintext for this membership.
 pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, CompactError> {
     let mut reader = Reader::new(bytes, membership);
     let sharness_version = reader.version();

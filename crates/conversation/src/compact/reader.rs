@@ -1,4 +1,4 @@
-//! Reads the parts of the compact form, and rebuilds their values. Start at `Reader`.
+//! Decodes the fields of the compact form and rebuilds the full values. Start at `Reader`.
 
 use conclave_crypto::{AgentCard, EncodedSignedMessage, RouterInstanceId, WireVersion};
 
@@ -11,35 +11,36 @@ use crate::values::{
     ReanchorCertificate, ReanchorCertificateKind, RecordHash, RouterAnchor,
 };
 
-/// Why bytes are not a compact form, and where.
+/// An error in decoding a compact form, with the position at which it occurred.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{problem}, after {position} bytes of the compact form")]
 pub struct CompactError {
-    /// How many bytes were read.
+    /// The number of bytes read before the error.
     pub position: usize,
-    /// What is wrong.
+    /// The kind of error.
     pub problem: Problem,
 }
 
-/// What is wrong with a compact form.
+/// The reason why a compact form is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
-    /// The bytes end inside a part.
+    /// The input ends in the middle of a field.
     #[error("the bytes end too early")]
     Truncated,
-    /// Bytes follow the last part.
+    /// Extra bytes follow the last field.
     #[error("more bytes follow")]
     Trailing,
-    /// A byte that selects a layout selects none.
+    /// A kind byte has an unknown value.
     #[error("no part begins with the byte {0}")]
     UnknownKind(u8),
-    /// An index or a bit lies beyond the membership.
+    /// A member index, or a bit in a signer mask, is out of range for the membership.
     #[error("there is no member {0}")]
     NoMember(usize),
-    /// A certificate is empty.
+    /// A certificate has no signers.
     #[error("a certificate has no signer")]
     NoSigner,
-    /// The strict profile refuses these 64 bytes as a signature of anything.
+    /// A signature is malformed: the strict verification profile rejects its 64 bytes regardless of the
+    /// message.
     #[error("a signature is malformed")]
     Signature,
     /// The content is not canonical, or exceeds its limits.
@@ -47,11 +48,11 @@ pub enum Problem {
     Content(ContentError),
 }
 
-/// Turns the bytes of a post's content into its value.
+/// A function that decodes the bytes of a post's content.
 pub(crate) type DecodeContent = fn(&[u8]) -> Result<Content, ContentError>;
 
-/// Reads the parts that a [`Writer`](super::Writer) wrote. Every method fails with a [`CompactError`] if the next bytes are
-/// not its part.
+/// Decodes the fields that a [`Writer`](super::Writer) encoded. Each read fails with a [`CompactError`] if
+/// the next bytes are not a valid field of the expected type.
 #[derive(Debug)]
 pub struct Reader<'a> {
     membership: &'a Membership,
@@ -61,12 +62,12 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Starts at the first byte.
+    /// Creates a reader positioned at the start of `bytes`.
     pub fn new(bytes: &'a [u8], membership: &'a Membership) -> Self {
         Self::with_decoder(bytes, membership, Content::decode)
     }
 
-    /// Like [`new`](Self::new), with another decoder of content.
+    /// Like [`new`](Self::new), but with a custom decoder for post content.
     pub(crate) fn with_decoder(
         bytes: &'a [u8],
         membership: &'a Membership,
@@ -80,7 +81,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The error for a problem at the present position.
+    /// Creates an error for `problem` at the current position.
     pub fn fail(&self, problem: Problem) -> CompactError {
         CompactError {
             position: self.length - self.rest.len(),
@@ -107,13 +108,13 @@ impl<'a> Reader<'a> {
         self.array().map(|[byte]| byte)
     }
 
-    /// Reads a member's index.
+    /// Reads a member's index, and returns that member's agent card.
     pub fn member(&mut self) -> Result<&'a AgentCard, CompactError> {
         let index = self.byte()?;
         self.card(index.into())
     }
 
-    /// Reads a POST that was made under `anchor_hash`.
+    /// Reads a POST action that was proposed under the anchor `anchor_hash`.
     pub fn post(&mut self, anchor_hash: AnchorHash) -> Result<PostActionCore, CompactError> {
         let author_agent_id = self.member()?.agent_id();
         let post_id = PostId::from_bytes(self.array()?);
@@ -139,7 +140,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Reads a post's content, after its length.
+    /// Reads a post's length-prefixed content.
     pub fn content(&mut self) -> Result<Content, CompactError> {
         let length = u16::from_be_bytes(self.array()?);
         (self.decode_content)(self.bytes(length.into())?).map_err(|error| self.fail(Problem::Content(error)))
@@ -156,7 +157,8 @@ impl<'a> Reader<'a> {
             .ok_or_else(|| self.fail(Problem::Signature))
     }
 
-    /// Reads the signatures of at least one member, and rebuilds the messages in which they make the claim.
+    /// Reads a signer mask and at least one signature, and rebuilds the message in which each signer makes
+    /// the claim.
     pub fn statements(&mut self, claim: Claim<'_>) -> Result<EvidenceMessages, CompactError> {
         let mask = self.bytes(self.membership.len().div_ceil(8))?;
         let mut messages = Vec::new();
@@ -185,7 +187,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Returns the bytes that were not read.
+    /// Returns the remaining unread bytes.
     pub fn rest(self) -> &'a [u8] {
         self.rest
     }
@@ -198,7 +200,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The version of every rebuilt value.
+    /// Returns the wire version given to every rebuilt value, which is the membership's.
     pub(super) fn version(&self) -> WireVersion {
         self.membership.descriptor().sharness_version
     }

@@ -1,4 +1,4 @@
-//! Writes the parts of the compact form.
+//! Encodes the fields of the compact form.
 
 use conclave_crypto::{AgentId, EncodedSignedMessage};
 
@@ -6,9 +6,10 @@ use super::{COMPLETED_ANCHOR, GENESIS_ANCHOR};
 use crate::membership::Membership;
 use crate::values::{Content, PostActionCore, RouterAnchor};
 
-/// Collects parts for a [`Reader`](super::Reader) with the same membership.
+/// Encodes fields in the compact form, for a [`Reader`](super::Reader) with the same membership.
 ///
-/// A method returns `None` if its value names an agent that is no member. It does not check the fields that it omits.
+/// A method returns `None` if its value refers to an agent that is not a member. Fields that the encoding
+/// omits are not checked.
 #[derive(Debug)]
 pub struct Writer<'a> {
     membership: &'a Membership,
@@ -16,7 +17,7 @@ pub struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    /// Starts with no bytes.
+    /// Creates an empty writer.
     pub fn new(membership: &'a Membership) -> Self {
         Self {
             membership,
@@ -29,7 +30,7 @@ impl<'a> Writer<'a> {
         self.bytes.push(byte);
     }
 
-    /// Writes bytes without their length.
+    /// Writes raw bytes, without a length prefix.
     pub fn bytes(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
     }
@@ -49,7 +50,7 @@ impl<'a> Writer<'a> {
         self.content(&intent.content)
     }
 
-    /// Writes a post's content, after its length.
+    /// Writes a post's content, prefixed with its length.
     pub fn content(&mut self, content: &Content) -> Option<()> {
         let content = content.encode();
         self.bytes(&u16::try_from(content.len()).ok()?.to_be_bytes());
@@ -57,7 +58,8 @@ impl<'a> Writer<'a> {
         Some(())
     }
 
-    /// Writes the signers and signatures of messages that are in ascending order by signer.
+    /// Writes a signer mask followed by the signatures of `messages`, which must be in ascending order of
+    /// signer.
     pub fn signatures<'m>(
         &mut self,
         messages: impl IntoIterator<Item = &'m EncodedSignedMessage>,
@@ -72,7 +74,7 @@ impl<'a> Writer<'a> {
         Some(())
     }
 
-    /// Writes an anchor, and a re-anchor's certificate too.
+    /// Writes an anchor, including its certificate if it is a re-anchor.
     pub fn anchor(&mut self, anchor: &RouterAnchor) -> Option<()> {
         match anchor {
             RouterAnchor::Genesis(body) => {
@@ -91,7 +93,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// Returns all that was written.
+    /// Returns the encoded bytes.
     pub fn finish(self) -> Vec<u8> {
         self.bytes
     }

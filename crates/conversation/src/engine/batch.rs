@@ -1,7 +1,7 @@
-//! Group commit: joins the steps of several inputs into one commit, and defers commits that nobody waits for (decision
-//! 0032).
+//! Group commit: combines the steps of several inputs into one commit, and defers commits that nothing is
+//! waiting for (decision 0032).
 //!
-//! A deferred step is lost in a crash together with its cursor, so its messages are read again.
+//! If a crash loses a deferred step, it also loses that step's cursor update, so the messages are read again.
 
 use super::Engine;
 use super::io::limits::DEFERRED_TRANSITIONS_MAX;
@@ -9,19 +9,19 @@ use super::io::timing::COMMIT_DELAY_MS;
 use super::io::{Context, Effect, Step, TimerId};
 use crate::store::Transition;
 
-/// The steps since the last commit. The shell [`add`](Self::add)s a step for each ready input, and then calls
-/// [`end`](Self::end). Drop the batch together with its engine.
+/// The steps accumulated since the last commit. The shell calls [`add`](Self::add) for each ready input's
+/// step, and then [`end`](Self::end). Drop the batch together with its engine.
 #[derive(Debug, Default)]
 pub struct Batch {
     step: Step,
-    /// Whether somebody waits for the commit.
+    /// Whether something is waiting for the commit, so that it must not be deferred.
     is_hurried: bool,
-    /// Whether [`TimerId::Commit`] is set.
+    /// Whether the commit has been deferred and the [`TimerId::Commit`] timer is set.
     is_deferred: bool,
 }
 
 impl Batch {
-    /// Starts with the step of [`Engine::open`].
+    /// Creates a batch containing the step returned by [`Engine::open`].
     pub fn new(step: Step) -> Self {
         Batch {
             step,
@@ -34,7 +34,8 @@ impl Batch {
     pub fn add(&mut self, step: Step) {
         self.is_hurried |= !can_wait(&step);
         for transition in step.transitions {
-            // A member that is behind moves its cursor over thousands of envelopes that change nothing else.
+            // Coalesce consecutive cursor updates: a member that is catching up advances its cursor over
+            // thousands of envelopes that change nothing else.
             if let (Some(Transition::AdvanceCursor(last)), Transition::AdvanceCursor(next)) =
                 (self.step.transitions.last(), &transition)
                 && last.cursor.feed == next.cursor.feed
@@ -52,16 +53,16 @@ impl Batch {
         }
     }
 
-    /// Makes the next [`end`](Self::end) defer nothing. Call it when [`TimerId::Commit`] fires, when the host reads the
-    /// store, and before closing.
+    /// Forces the next [`end`](Self::end) to commit instead of deferring. Call it when [`TimerId::Commit`]
+    /// fires, when the host reads the store, and before closing.
     pub fn hurry(&mut self) {
         self.is_hurried = true;
     }
 
-    /// Lets the engine begin its publishes, and returns the step to commit and carry out now.
+    /// Lets the engine start its pending publishes, and returns the step to commit and carry out now.
     ///
-    /// If the commit can wait, that step only sets and cancels timers. Timers do not survive a crash, so they need no
-    /// commit.
+    /// If the commit can be deferred, the returned step only sets and cancels timers. Timers do not survive a
+    /// crash, so they need no commit.
     pub fn end(&mut self, engine: &mut Engine, context: Context<'_>) -> Step {
         let id = TimerId::Commit;
         let at_ms = context.now_ms + COMMIT_DELAY_MS;
@@ -88,7 +89,7 @@ impl Batch {
     }
 }
 
-/// Whether nobody waits for a step's commit.
+/// Returns whether a step's commit can be deferred, because nothing is waiting for it.
 fn can_wait(step: &Step) -> bool {
     let is_quiet = |effect| is_timer(effect) || matches!(effect, &Effect::Progress { .. });
     step.is_behind || (step.transitions.iter().all(is_intermediate) && step.effects.iter().all(is_quiet))
@@ -98,9 +99,11 @@ fn is_timer(effect: &Effect) -> bool {
     matches!(effect, Effect::SetTimer { .. } | Effect::CancelTimer { .. })
 }
 
-/// Whether a transition only records traffic. It adds no record to the history, and stores no request of the host.
+/// Returns whether a transition only records intermediate protocol traffic, as opposed to appending a record
+/// to the history or persisting a request from the host.
 fn is_intermediate(transition: &Transition) -> bool {
-    // The engine reads the due queue from the store, so a change of that queue cannot wait.
+    // The engine reads the queue of due conversations from the store, so a change to that queue cannot be
+    // deferred.
     if let Transition::KeepSummary(summary) = transition {
         return summary.keeps_due();
     }

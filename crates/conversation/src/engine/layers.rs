@@ -1,10 +1,11 @@
-//! Tests that the engine's parts stay layered, which Rust's visibility cannot express, and that the parts of a
-//! conversation keep their state private (decision 0041).
+//! Tests that the engine's parts stay layered, which Rust's visibility cannot express, and that the parts of
+//! a conversation keep their state private (decision 0041).
 
 use std::fs;
 use std::path::Path;
 
-/// The folders, from the bottom up. List a new part here and in the table of `mod.rs`.
+/// The engine's parts, from the lowest layer to the highest. Add a new part both here and to the table in
+/// `mod.rs`.
 const PARTS: [&str; 11] = [
     "io",
     "outbox",
@@ -19,10 +20,11 @@ const PARTS: [&str; 11] = [
     "startup",
 ];
 
-/// The folders whose own files join the parts, and so may import any of them.
+/// The folders whose top-level files wire the parts together, and so may import any of them.
 const JOINING: [&str; 3] = ["handlers", "queries", "lazy"];
 
-/// A reader checks consensus without these, so they appear neither in the code nor in the comments of `protocol`.
+/// Words that must not appear in the code or comments of `protocol`, so that the consensus logic can be
+/// reviewed without knowing these concepts.
 const FOREIGN_TO_PROTOCOL: [&str; 8] = [
     "contact",
     "stranger",
@@ -34,11 +36,11 @@ const FOREIGN_TO_PROTOCOL: [&str; 8] = [
     "conversationsecret",
 ];
 
-/// The structs of the conversation's parts that only carry values, so that their fields may be visible.
+/// The structs in `protocol` that are plain data, and so may have public fields.
 const PLAIN_VALUES: [&str; 5] = ["Dependency", "KeyedPost", "Link", "Page", "RecordBytes"];
 
-/// Lists the rules that a part of the conversation breaks. It must keep its state private, and leave signing and sending
-/// to the conversation.
+/// Returns the rule violations in a file that implements one part of a conversation. Such a part must keep
+/// its state private, and leave signing and sending to the conversation.
 fn conversation_part_violations(path: &str, shipped: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut private_struct = None;
@@ -67,7 +69,7 @@ fn conversation_part_violations(path: &str, shipped: &str) -> Vec<String> {
     found
 }
 
-/// Lists the rules that a part's file breaks. `path` is relative to the engine's folder.
+/// Returns the layering violations in one source file. `path` is relative to the engine's folder.
 fn violations(path: &str, text: &str) -> Vec<String> {
     let (folder, _) = path.rsplit_once('/').unwrap();
     if JOINING.contains(&folder) {
@@ -78,7 +80,7 @@ fn violations(path: &str, text: &str) -> Vec<String> {
     };
     let part = PARTS[row];
     let mut found = Vec::new();
-    // A unit test's `super` is the file itself.
+    // Skip the unit tests, where `super` refers to the file itself.
     let shipped = text.split("\nmod tests {").next().unwrap();
     let depth = path[part.len()..].matches('/').count() - usize::from(path.ends_with("/mod.rs"));
     for line in shipped
@@ -114,7 +116,7 @@ fn violations(path: &str, text: &str) -> Vec<String> {
     found
 }
 
-/// Adds the path of every file below `folder`.
+/// Recursively appends the path of every file under `folder` to `paths`.
 fn list(engine: &Path, folder: &str, paths: &mut Vec<String>) {
     for entry in fs::read_dir(engine.join(folder)).unwrap() {
         let path = format!("{folder}{}", entry.unwrap().file_name().display());

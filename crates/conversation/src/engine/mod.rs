@@ -1,50 +1,52 @@
-//! The conversation engine: runs one agent's side of all its conversations. Start at `run`.
+//! The conversation engine, which runs one agent's side of all its conversations. Start at `run`.
 //!
-//! The engine has no I/O, clock, randomness or tasks of its own. Each [`Input`] gives one [`Step`]: the transitions to
-//! commit, then the effects to carry out. A shell (the browser library or the simulation) owns the store, the transport and
-//! the timers, and runs this loop:
+//! The engine has no I/O, clock, randomness or tasks of its own. Each [`Input`] produces one [`Step`]: the
+//! transitions to commit, then the effects to carry out. A shell (the browser library or the simulation) owns
+//! the store, the transport and the timers, and runs this loop:
 //!
 //! 1. call [`Engine::open`] with all rows of the store, and treat the returned step like any other;
 //! 2. call [`Engine::handle_before`] for each input that is ready, and add the steps to a [`Batch`];
 //! 3. call [`Batch::end`], and commit its transitions in **one strict transaction**, in order;
 //! 4. carry out the effects in order, and go to 2.
 //!
-//! **If a commit fails, drop the engine**: its memory is ahead of the store. Skip the step's effects and open a new
-//! engine from the store. Effects run only after the commit, so state is durable before any message that depends on it
-//! is sent. After a crash the store has all or none of a step's transitions, and a new
-//! engine resumes from there.
+//! **If a commit fails, drop the engine**, because its in-memory state is ahead of the store. Skip the step's
+//! effects and open a new engine from the store. Effects run only after the commit, so state is durable
+//! before any message that depends on it is sent. After a crash the store contains either all of a step's
+//! transitions or none, and a new engine resumes from there.
 //!
-//! The shell passes each feed's messages in Router order, with their positions. Outside recovery, the feed's cursor is
-//! stored in the same transaction as the message's changes.
+//! The shell passes each feed's messages in Router order, with their positions. Outside recovery, the feed's
+//! cursor is stored in the same transaction as the message's changes.
 //!
-//! The *host* is the app or program that calls the shell, and the *Router* is the specification's name for the backend.
+//! The *host* is the app or program that calls the shell, and the *Router* is the specification's name for
+//! the backend.
 //!
 //! # Parts
 //!
-//! [`Engine`] is made of parts (decision 0041). A part keeps its fields private, takes facts and returns decisions. It
-//! imports only the parts below it in this table; the tests in `layers` check that.
+//! [`Engine`] is made up of parts (decision 0041). Each part keeps its fields private, takes facts as input
+//! and returns decisions. It imports only the parts below it in this table, which the tests in `layers`
+//! enforce.
 //!
 //! | folder | purpose |
 //! | - | - |
 //! | `startup`, [`history`] | build the parts from the store; read verified pages of history |
-//! | `feeds` | which feeds the shell reads, how far, how fast for strangers, and who pays for the download |
-//! | `contacts` | who is known or blocked, whose posts may fill the store, and who may wake the agent |
-//! | `topics` | each conversation's secret, its invitations and its announcements, or its tombstone |
+//! | `feeds` | the feeds being read, their cursors, strangers' rate limits and download budgets |
+//! | `contacts` | who is known or blocked, storage quotas, and who may wake the agent |
+//! | `topics` | each conversation's secret, invitations and announcements, or its tombstone |
 //! | `nudges` | which publishes wake sleeping programs |
-//! | `notices` | the posts that are announced and not certified, and which local post waits for them |
+//! | `notices` | announced but uncertified posts, and which local post must wait for them |
 //! | `protocol` | one conversation, as the specification describes it |
-//! | `outbox` | queues messages, joins them into one publish, retries it, and paces a broadcast |
+//! | `outbox` | queues messages, bundles them into publishes, retries, and paces broadcasts |
 //! | `io` | inputs, effects, errors, limits and timeouts |
 //!
-//! These modules join the parts. No part imports them.
+//! The following modules connect the parts, and no part imports them. The protocol does not depend on `lazy`.
 //!
 //! | module | purpose |
 //! | - | - |
-//! | `run` | dispatches each input and timer, and ends the step |
-//! | `handlers` | handle the inputs: pass facts to the parts, and act on their decisions |
-//! | `queries` | answer the shell's questions |
-//! | `batch` | joins steps into one commit |
-//! | `lazy` | [loads conversations on demand](Engine::open_lazy) in a Durable Object; the protocol does not depend on it |
+//! | `run` | dispatches each input and timer, and finishes the step |
+//! | `handlers` | handle inputs by passing facts to the parts and acting on their decisions |
+//! | `queries` | answer the shell's queries |
+//! | `batch` | combines steps into one commit |
+//! | `lazy` | [loads conversations on demand](Engine::open_lazy) in a Durable Object |
 
 mod contacts;
 mod feeds;
@@ -95,7 +97,7 @@ pub use protocol::{ConversationView, LockedPost};
 pub use queries::{Activity, Awaited, MemoryUse, Work};
 pub use startup::{EarlyPlan, EarlyReader, EarlyStart, Startup, admit_outbox};
 
-/// One agent's side of all its conversations.
+/// The state machine that runs one agent's side of all its conversations.
 pub struct Engine {
     shared: Shared,
     conversations: Conversations,
@@ -109,16 +111,16 @@ pub struct Engine {
     buckets: StoredBuckets,
     window: ProposalWindow,
     own_post_ids: OwnPostIds,
-    /// `None` unless the engine is [lazy](Self::open_lazy).
+    /// The cache of loaded conversations. `None` unless the engine is [lazy](Self::open_lazy).
     cache: Option<ConversationCache>,
-    /// See [`Work::opened`].
+    /// The number of attempts to open and verify an outer message, reported as [`Work::opened`].
     opened: u64,
-    /// Sends that wait for the Router or for the end of a preview, in order.
+    /// Send requests that are waiting for a connection to the Router or for a preview to end, oldest first.
     waiting: VecDeque<SendRequest>,
 }
 
 impl Engine {
-    /// Joins the parts that startup has built, and decides which conversations are read.
+    /// Assembles the engine from the parts built at startup, and decides which conversations to read.
     fn new(
         shared: Shared,
         conversations: Conversations,
@@ -155,7 +157,8 @@ impl Engine {
         engine
     }
 
-    /// Accepts cards signed by any of `keys` from now on. They must include every key that was trusted before.
+    /// Accepts agent cards signed by any of `keys` from now on. `keys` must include every previously trusted
+    /// key.
     pub fn trust(&mut self, keys: &RegistryKeys) {
         self.shared.set_registry(keys);
     }

@@ -10,7 +10,7 @@ use crate::binding::HeadMessage;
 use crate::store::transition::RetireKey;
 use crate::values::ConversationId;
 
-/// The conversations whose waiting state an input can change.
+/// The conversations whose stall or recovery state an input may change.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Touched {
     None,
@@ -67,13 +67,13 @@ impl Touched {
 }
 
 impl Engine {
-    /// Like [`handle_before`](Self::handle_before), for a shell in which no envelope waits.
+    /// Like [`handle_before`](Self::handle_before), for a shell that has no unread envelopes queued.
     pub fn handle(&mut self, input: Input, context: Context<'_>) -> Step {
         self.handle_before(input, &NothingUnread, context)
     }
 
-    /// Handles one input, which comes before the `unread` envelopes. The module documentation describes what the shell
-    /// must do with the step.
+    /// Handles one input and returns the resulting step. `unread` holds the envelopes that are queued behind
+    /// this input. The module documentation describes what the shell must do with the step.
     pub fn handle_before(&mut self, input: Input, unread: &dyn Unread, context: Context<'_>) -> Step {
         if let (Some(reason), Input::Send(request)) = (self.shared.fatal(), &input) {
             let mut builder = StepBuilder::new(context);
@@ -86,7 +86,8 @@ impl Engine {
         })
     }
 
-    /// Makes one step, unless the engine has stopped.
+    /// Runs `act` and returns the resulting step. If the engine has stopped, skips `act` and reports the
+    /// fatal error instead.
     pub(super) fn step(
         &mut self,
         touched: Touched,
@@ -107,7 +108,8 @@ impl Engine {
         builder.step
     }
 
-    /// Starts the publishes that are due. Call it after each batch of inputs, so that their messages share a publish.
+    /// Starts the publishes that are due. Call this once after each batch of inputs, so that their messages
+    /// are published together.
     pub fn begin(&mut self, context: Context<'_>) -> Step {
         let mut builder = StepBuilder::new(context);
         if self.shared.fatal().is_none() {
@@ -146,7 +148,7 @@ impl Engine {
             Input::Forget(name, card) => self.forget(&name, card.as_deref(), builder),
             Input::Send(request) => self.send(*request, builder),
             Input::Acknowledge { delivery_token } => {
-                // The load finds out whether the conversation is still due.
+                // Load the conversation so that a lazy engine re-evaluates whether it still has work due.
                 if let Some(id) = self.shared.deliveries().conversation_of(&delivery_token) {
                     self.load_if_possible(&id, builder);
                 }
@@ -220,13 +222,13 @@ impl Engine {
                 }
             }
             TimerId::Drain(id) => self.shared.outbox_mut().on_timer(&id),
-            // The shell or the end of the batch does their work.
+            // The work for these timers is done by the shell or at the end of the batch.
             TimerId::Commit | TimerId::CacheTick | TimerId::ProposalSlot => {}
         }
     }
 
-    /// For how many milliseconds load explains that a proposal lacks signatures: they may wait unread, or their signers
-    /// may be busy with our broadcast.
+    /// Returns how many milliseconds to postpone resending a proposal because load may explain its missing
+    /// signatures: they may be in unread envelopes, or the signers may still be busy with our broadcast.
     fn busy_ms(&mut self, id: ConversationId, unread: &dyn Unread, now_ms: u64) -> u64 {
         let reading = self.reading(Feed::Conversation(id));
         let has_unread = reading.is_some_and(|reading| unread.after(reading, 0).is_some());
@@ -234,7 +236,8 @@ impl Engine {
         self.window.answering_ms(now_ms).max(unread_ms)
     }
 
-    /// Carries what the input did in the conversations to the other parts, and reports what the conversations wait for.
+    /// Finishes a step: propagates the changes in the conversations to the engine's other parts, and reports
+    /// what the conversations are waiting for.
     fn end_step(&mut self, touched: Touched, builder: &mut StepBuilder<'_>) {
         self.bind_waiting(builder);
         self.complete_loads(builder);
@@ -243,11 +246,13 @@ impl Engine {
             self.feeds.cursors().store(Feed::Conversation(id), builder);
         }
         self.review(builder);
-        // The review may have ended a preview. A send that waited for that must not be overtaken by the next.
+        // The review may have ended a preview. Process the sends that were waiting for that now, so that a
+        // later send cannot overtake them.
         self.bind_waiting(builder);
-        // The review may have woken a conversation, whose recovery discards its queued notices.
+        // The review may have woken a conversation, whose recovery discards its queued post notices.
         self.follow_facts(builder);
-        // Junk causes no commit, but its cursor is stored with any other change.
+        // Junk on the invitation feed does not trigger a commit, so the feed's cursor piggybacks on any other
+        // change.
         if !builder.step.transitions.is_empty() {
             self.feeds.cursors_mut().store_invitations(builder);
         }
@@ -274,7 +279,8 @@ impl Engine {
     }
 }
 
-/// Discards the step of a stopped engine, except for its send errors.
+/// Discards a stopped engine's step, except for its send errors, and reports the fatal `reason`. Also marks
+/// the key as retired in the store if it was used elsewhere.
 fn stop(reason: Fatal, builder: &mut StepBuilder<'_>) {
     builder.step.transitions.clear();
     builder.step.is_behind = false;

@@ -1,4 +1,5 @@
-//! Verifies the end of a file that has a header: confirmations, then the exporter's ending, then the timestamp.
+//! Verifies the closing lines of an export that has a header: the members' confirmations, then the exporter's
+//! ending, then the timestamp.
 
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;
@@ -10,10 +11,12 @@ use crate::binding::{Head, HeadRole, HeadStatement};
 use crate::membership::Membership;
 use crate::values::RecordHash;
 
-/// The facts about the earlier lines that the last lines must match.
+/// A summary of an export's lines so far, against which its closing lines (signed heads and timestamp) are
+/// verified.
 #[derive(Debug)]
 pub(super) struct Cover {
-    /// Entry `n` is the head's hash after `n` records. A member may confirm an earlier record than the exporter's last.
+    /// The head's hash after `n` records, indexed by `n`. All are kept because a member may confirm a record
+    /// earlier than the exporter's last.
     heads: Vec<RecordHash>,
     file_hash: Sha256,
     signers: Vec<AgentId>,
@@ -43,7 +46,7 @@ impl Cover {
         }
     }
 
-    /// Checks that each user of the header has a device among the members.
+    /// Checks that every user listed in the header has a device among the members.
     pub(super) fn verify_users(&self, membership: &Membership) -> Result<(), ExportProblem> {
         for user in &self.users {
             let principal = Some(user.principal_id());
@@ -54,12 +57,12 @@ impl Cover {
         Ok(())
     }
 
-    /// Whether a member has signed a head, after which no record may follow.
+    /// Returns whether a signed head has been read, after which no more records may follow.
     pub(super) fn is_signed(&self) -> bool {
         !self.signers.is_empty()
     }
 
-    /// Whether a line that the header promised is missing.
+    /// Returns whether the ending or timestamp that the header promised is still missing.
     pub(super) fn is_cut(&self) -> bool {
         self.needs_ending || self.needs_timestamp
     }
@@ -113,7 +116,7 @@ impl Cover {
     }
 }
 
-/// Checks that a key of `registry`, or one that `rotations` add to it, signed the timestamp.
+/// Checks that the timestamp was signed by a key in `registry`, or by a key that `rotations` adds to it.
 ///
 /// # Errors
 /// [`ExportProblem::Rotation`] or [`ExportProblem::ForeignTimestamp`].

@@ -1,6 +1,8 @@
-//! Encodes and parses the lines around an exported history: the header, the signed heads and the timestamp.
+//! Encodes and parses the *cover lines* that surround an exported history: the header, the signed heads and
+//! the timestamp.
 //!
-//! They are canonical JSON, but no values of the conversation protocol. `docs/evidence.md` shows them.
+//! They are canonical JSON, but are not values of the conversation protocol. See `docs/evidence.md` for
+//! examples.
 
 use std::cmp::Ordering;
 
@@ -12,32 +14,33 @@ use serde_json::Value;
 use super::ExportProblem;
 use crate::binding::{Head, HeadRole, HeadStatement, Pending};
 
-/// Every cover line starts like this, and no value of the protocol does.
+/// The prefix of every cover line (header, signed head or timestamp). No protocol value starts with it.
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 
-/// The only version of the header that is written and read.
+/// The format version of an export's header line. No other version is written or accepted.
 const HEADER_VERSION: u64 = 4;
 
-/// The only version of the timestamp that is written and read.
+/// The format version of an export's timestamp line. No other version is written or accepted.
 const TIMESTAMP_VERSION: u64 = 4;
 
-/// A line before or after the history, well formed but not verified.
+/// A line that comes before or after the history in an export. It is well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CoverLine {
-    /// The first line. It promises an ending, so that a cut is noticed.
+    /// The first line. It promises a signed ending, so that truncation can be detected.
     Header {
-        /// The Registry's first key, as the exporter claims it.
+        /// The Registry's first key, according to the exporter.
         registry_key: PublicKey,
-        /// The rotations that lead to the keys of the members' cards.
+        /// The Registry key rotations that lead to the keys that signed the members' agent cards.
         rotations: Vec<u8>,
         /// Whether a timestamp follows the ending.
         is_timestamped: bool,
-        /// The users whose devices are members. A card has only the hash of such an id.
+        /// The users whose devices are members. Listed here because an agent card contains only a hash of the
+        /// user id.
         users: Vec<UserId>,
     },
-    /// A member's confirmation, or the exporter's ending.
+    /// A signed head: either a member's confirmation or the exporter's ending.
     Head(HeadRole, HeadStatement),
-    /// The timestamp of all earlier bytes, and the rotations that lead to its key.
+    /// The Registry's timestamp over all preceding bytes, and the key rotations that lead to its signing key.
     Timestamp(Timestamp, Vec<u8>),
 }
 
@@ -84,8 +87,9 @@ impl CoverLine {
     /// Parses a line, without its line feed.
     ///
     /// # Errors
-    /// [`ExportProblem::OlderFormat`] or [`ExportProblem::NewerFormat`] for another version. Otherwise
-    /// [`ExportProblem::MalformedCover`] unless [`encode`](Self::encode) gives these bytes.
+    /// [`ExportProblem::OlderFormat`] or [`ExportProblem::NewerFormat`] if the version is unsupported, and
+    /// otherwise [`ExportProblem::MalformedCover`] unless [`encode`](Self::encode) reproduces exactly these
+    /// bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, ExportProblem> {
         let value: Value = canonical_json::read(bytes).map_err(|_| ExportProblem::MalformedCover)?;
         check_version(&value)?;
@@ -152,7 +156,8 @@ impl CoverLine {
     }
 }
 
-/// Tells a line of another release from a damaged one.
+/// Checks the format version of a header or timestamp, so that a line from another release is not reported as
+/// damaged.
 fn check_version(line: &Value) -> Result<(), ExportProblem> {
     let known = match line["kind"].as_str() {
         Some("export_header") => HEADER_VERSION,

@@ -1,4 +1,4 @@
-//! The errors of export verification.
+//! Errors from verifying an export.
 
 use conclave_crypto::registry_keys::RotationError;
 
@@ -8,17 +8,17 @@ use crate::verification::VerificationError;
 
 use super::EXPORT_LINE_BYTES_MAX;
 
-/// A line that does not verify.
+/// A verification failure at one line of an export.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {problem}")]
 pub struct ExportError {
-    /// The line number, from 1.
+    /// The line number, starting at 1.
     pub line: u64,
-    /// What is wrong with it.
+    /// What is wrong with the line.
     pub problem: ExportProblem,
 }
 
-/// What is wrong with a line.
+/// The reason why a line of an export failed verification.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ExportProblem {
     /// The file is empty.
@@ -36,13 +36,13 @@ pub enum ExportProblem {
     /// A later line is neither a certified record nor a completed re-anchor.
     #[error("neither a certified record nor a completed re-anchor: {0}")]
     Item(ValueError),
-    /// The value does not verify under the membership, or reuses a post id.
+    /// The record or re-anchor fails verification against the membership, or reuses a post id.
     #[error(transparent)]
     Untrue(#[from] VerificationError),
     /// The value is valid but does not follow the previous line.
     #[error("it does not follow the line before")]
     OutOfOrder,
-    /// A header, confirmation, ending or timestamp is not in its exact form.
+    /// A header, confirmation, ending or timestamp line is malformed or not canonically encoded.
     #[error("not a well-formed header, confirmation, ending or timestamp")]
     MalformedCover,
     /// The header or the timestamp has no version, or one from before the first release.
@@ -51,30 +51,30 @@ pub enum ExportProblem {
     /// The header or the timestamp has the version of a later release.
     #[error("the file has a newer format than this verifier reads")]
     NewerFormat,
-    /// The header names another key than the trusted one.
+    /// The header specifies a Registry key other than the trusted one.
     #[error("the file names another Registry key")]
     OtherRegistry,
-    /// The header names a user who has no device among the members.
+    /// The header lists a user who has no device among the members.
     #[error("the file names a user who is not a member")]
     ForeignUser,
-    /// A key rotation in the file does not verify.
+    /// A Registry key rotation in the file fails verification.
     #[error(transparent)]
     Rotation(#[from] RotationError),
-    /// The file ends before a line that its header promised.
+    /// The file is truncated: a closing line that its header promised is missing.
     #[error("the file's last lines are missing")]
     Cut,
-    /// A member signed for more records than the file has.
+    /// A member's signed head covers more records than the file contains.
     #[error("a member signed for {signed} posts, but the file has {found}")]
     RecordsRemoved {
-        /// The number in the statement.
+        /// The number of records that the member signed for.
         signed: u64,
-        /// The number in the file.
+        /// The number of records in the file.
         found: u64,
     },
-    /// A confirmation or ending is forged, or was made for another history.
+    /// A confirmation or ending is forged, or was signed for a different history.
     #[error("the member did not sign this ending for this history")]
     ForeignEnding,
-    /// The timestamp is forged, or was made for other bytes.
+    /// The timestamp is forged, or was issued for different content.
     #[error("the Registry did not sign this timestamp for this file")]
     ForeignTimestamp,
     /// An earlier line was rejected.
@@ -83,7 +83,7 @@ pub enum ExportProblem {
 }
 
 impl ExportProblem {
-    /// A stable name for the kind of problem: `ExportProblem` in the npm package.
+    /// Returns a stable name for the kind of problem, which the npm package exposes as `ExportProblem`.
     pub fn code(&self) -> &'static str {
         match self {
             Self::Empty

@@ -1,14 +1,16 @@
-//! Verifies an exported history without the endpoint that stored it ("Persistence and compatibility").
+//! Verifies an exported history independently of the endpoint that stored it ("Persistence and
+//! compatibility").
 //!
-//! Each line is one canonical closed value, ended by a line feed: first the membership descriptor, then certified
-//! records and completed re-anchors in chain order. Only the Registry's key, obtained separately, is trusted. The key
-//! proves the cards, the members' signatures prove the records, and the hashes prove their order.
+//! Each line is one canonical closed value terminated by a line feed: first the membership descriptor, then
+//! the certified records and completed re-anchors in chain order. The only thing trusted is the Registry's
+//! key, which must be obtained separately. That key authenticates the agent cards, the members' signatures
+//! authenticate the records, and the hashes prove their order.
 //!
-//! [`CoverLine`]s around the history say where it ends, by whose word, and when it existed (decision 0039). A file without
-//! them is valid too, but proves none of that.
+//! [`CoverLine`]s before and after the history state where it ends, who attests to that, and when it existed
+//! (decision 0039). A file without them is still valid, but proves none of this.
 //!
-//! [`ExportVerifier`] reads one line at a time. It keeps one membership, one position, a size-limited cache of
-//! signatures, and the id and hash of each verified post.
+//! [`ExportVerifier`] reads one line at a time. It keeps one membership, one position, a bounded signature
+//! cache, and the id and hash of each verified post.
 
 mod cover;
 mod cover_line;
@@ -26,26 +28,27 @@ use crate::membership::Membership;
 use crate::values::{CatchUpItem, ClosedValue, PLAINTEXT_BYTES_MAX};
 use crate::verification::{Position, SeenPosts, VerifiedCertifiedRecord, VerifiedCompletedReanchor};
 
-/// Maximum bytes per line. Each line's value must also fit into a message between members.
+/// The maximum length of a line in an export, in bytes. The value on each line must also fit in a message
+/// between members.
 pub const EXPORT_LINE_BYTES_MAX: usize = PLAINTEXT_BYTES_MAX;
 
-/// Which item may come first after an export's membership line.
+/// Where in the history an export is allowed to start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExportBegin {
-    /// GENESIS: the whole history up to the last line.
+    /// The export must start at GENESIS, and so contains the whole history up to its last line.
     Genesis,
-    /// Any record or re-anchor: an excerpt that omits earlier posts.
+    /// The export may start at any record or re-anchor, and so may be an excerpt that omits earlier posts.
     Anywhere,
 }
 
-/// The content of a verified line.
+/// The content of a verified line of an export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ExportLine {
-    /// The members.
+    /// The membership descriptor, which lists the conversation's members.
     Membership,
-    /// A certified record that extends the line before.
+    /// A certified record that extends the previous line.
     Record(Box<VerifiedCertifiedRecord>),
-    /// A completed re-anchor that extends the line before.
+    /// A completed re-anchor that extends the previous line.
     Reanchor(Box<VerifiedCompletedReanchor>),
     /// The header, a signed head or the timestamp.
     Cover(Box<CoverLine>),
@@ -61,22 +64,22 @@ pub struct ExportVerifier {
     posts: SeenPosts,
     lines: u64,
     state: State,
-    /// `None` unless the file has a header.
+    /// The state for verifying the file's closing lines, or `None` if the file has no header.
     cover: Option<Cover>,
 }
 
 #[derive(Debug)]
 enum State {
-    /// Before the membership.
+    /// The membership line has not been read yet.
     Empty,
-    /// After the membership. The position is `None` before the first item.
+    /// The membership has been read. The position is `None` until the first record or re-anchor.
     Within(Box<Membership>, Option<Position>),
-    /// After a line that does not verify.
+    /// A line failed verification, so all further lines are rejected.
     Refused,
 }
 
 impl ExportVerifier {
-    /// Creates a verifier that trusts the key `registry` and accepts the versions in `history`.
+    /// Creates a verifier that trusts the Registry key `registry` and accepts the wire versions in `history`.
     pub fn new(registry: impl Into<RegistryKeys>, history: WireVersions, begin: ExportBegin) -> Self {
         ExportVerifier {
             registry: registry.into(),
@@ -93,7 +96,8 @@ impl ExportVerifier {
     /// Verifies the next line, without its line feed.
     ///
     /// # Errors
-    /// [`ExportError`] gives the line number and the problem. After one error, all further lines are rejected.
+    /// [`ExportError`] gives the line number and the problem. After one error, all further lines are
+    /// rejected.
     pub fn line(&mut self, bytes: &[u8]) -> Result<ExportLine, ExportError> {
         let line = self.lines + 1;
         let state = std::mem::replace(&mut self.state, State::Refused);
@@ -108,10 +112,11 @@ impl ExportVerifier {
         Ok(verified)
     }
 
-    /// Checks the end of the file. `rest` is the bytes after the last line feed.
+    /// Checks that the file is complete. `rest` holds any bytes after the last line feed.
     ///
     /// # Errors
-    /// [`ExportError`] if the file is empty, had a rejected line, ends within a line, or lacks its promised ending.
+    /// [`ExportError`] if the file is empty, contains a rejected line, ends in the middle of a line, or is
+    /// missing the closing lines that its header promised.
     pub fn end(&self, rest: &[u8]) -> Result<(), ExportError> {
         let problem = match &self.state {
             State::Refused => ExportProblem::Refused,
@@ -124,7 +129,7 @@ impl ExportVerifier {
         Err(ExportError { line, problem })
     }
 
-    /// The members, once they are known.
+    /// Returns the verified membership, or `None` before it has been read or after a line has been rejected.
     pub fn membership(&self) -> Option<&Membership> {
         match &self.state {
             State::Within(membership, _) => Some(membership),
@@ -132,7 +137,7 @@ impl ExportVerifier {
         }
     }
 
-    /// Returns the position after the last verified item; `None` before the first.
+    /// Returns the chain position after the last verified record or re-anchor, or `None` before the first.
     pub fn position(&self) -> Option<&Position> {
         match &self.state {
             State::Within(_, position) => position.as_ref(),
@@ -157,7 +162,7 @@ impl ExportVerifier {
                     return Err(ExportProblem::OtherRegistry);
                 }
                 self.registry.learn(rotations)?;
-                // An ending counts records from the first, so no excerpt has one.
+                // The ending line counts records from GENESIS, so a file with a header cannot be an excerpt.
                 self.begin = ExportBegin::Genesis;
                 self.cover = Some(Cover::new(*is_timestamped, users.clone()));
                 Ok(())
@@ -214,7 +219,8 @@ impl ExportVerifier {
             Some(position) => *position == before,
             None => self.begin == ExportBegin::Anywhere || before.record_hash.is_none(),
         };
-        // Checked only now, so that a stray line after the ending is called malformed, and nobody is accused of moving a post.
+        // Check the order only after decoding, so that a stray line after the ending is reported as malformed
+        // rather than as a post that someone moved.
         if !follows || self.cover.as_ref().is_some_and(Cover::is_signed) {
             return Err(ExportProblem::OutOfOrder);
         }

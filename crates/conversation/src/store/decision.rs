@@ -2,21 +2,21 @@
 
 use super::{Corruption, Key, Table};
 
-/// One change of one row.
+/// A change to a single row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Write {
-    /// Store `bytes` at `key`, replacing what is there.
+    /// Stores `bytes` at `key`, replacing any existing row.
     Put {
-        /// The table.
+        /// The table to write to.
         table: Table,
         /// The row's key.
         key: Key,
         /// The encoded row.
         bytes: Vec<u8>,
     },
-    /// Remove the row at `key`; nothing happens when there is none.
+    /// Removes the row at `key`, if there is one.
     Delete {
-        /// The table.
+        /// The table to delete from.
         table: Table,
         /// The row's key.
         key: Key,
@@ -24,7 +24,7 @@ pub enum Write {
 }
 
 impl Write {
-    /// The table and the key of the row.
+    /// Returns the table and key of the affected row.
     pub fn target(&self) -> (Table, &Key) {
         let (Write::Put { table, key, .. } | Write::Delete { table, key }) = self;
         (*table, key)
@@ -36,14 +36,14 @@ impl Write {
 pub enum Outcome {
     /// The transition changes the store.
     Applied,
-    /// The same transition was applied before; nothing is written.
+    /// The same transition has already been applied, so nothing is written.
     Existing,
 }
 
 /// The result of an accepted transition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
-    /// Whether anything changes.
+    /// Whether the transition changes the store.
     pub outcome: Outcome,
     /// The writes, to be committed together. Empty for [`Outcome::Existing`].
     pub writes: Vec<Write>,
@@ -74,7 +74,8 @@ pub enum Refusal {
     /// The transition is inconsistent, or a row that it requires does not exist.
     #[error("invalid input: {0}")]
     InvalidInput(&'static str),
-    /// The store has not the number of commits that its owner made, so the owner no longer knows what the agent has signed.
+    /// The store's commit counter does not match the commits that the store owner made, so another writer has
+    /// changed the store and the owner no longer knows what the agent has signed.
     #[error("another page or process has changed the store: open the agent again")]
     Overtaken,
     /// A row that was read is corrupt.
@@ -83,9 +84,9 @@ pub enum Refusal {
     /// The transition needs a row that was not read. Cannot happen if the store performs all of `reads`.
     #[error("the row {key} of {} was not read before the decision", table.name())]
     NotRead {
-        /// The table.
+        /// The table of the row that was not read.
         table: Table,
-        /// The key asked for.
+        /// The key of the row that was not read.
         key: Key,
     },
 }

@@ -26,7 +26,7 @@ impl KeyPart {
 }
 
 impl Ord for KeyPart {
-    /// Numbers come before texts; texts compare by UTF-16 code unit.
+    /// Orders numbers before strings, and compares strings by UTF-16 code unit.
     fn cmp(&self, other: &Self) -> Ordering {
         match (self, other) {
             (KeyPart::Number(left), KeyPart::Number(right)) => left.cmp(right),
@@ -82,7 +82,7 @@ impl TryFrom<Value> for KeyPart {
     }
 }
 
-/// Converts ids to key parts by their text form.
+/// Implements conversion from each id type to a `KeyPart`, using the id's string form.
 macro_rules! text_parts {
     ($($id:ty),+) => {$(
         impl From<$id> for KeyPart {
@@ -113,29 +113,29 @@ text_parts!(
 pub struct Key(Vec<KeyPart>);
 
 impl Key {
-    /// A key of these parts.
+    /// Creates a key from a sequence of parts.
     pub fn new<P: Into<KeyPart>>(parts: impl IntoIterator<Item = P>) -> Self {
         Key(parts.into_iter().map(Into::into).collect())
     }
 
-    /// A key of one part.
+    /// Creates a key with a single part.
     pub fn of(part: impl Into<KeyPart>) -> Self {
         Key(vec![part.into()])
     }
 
-    /// Appends a part.
+    /// Returns the key with `part` appended.
     #[must_use]
     pub fn with(mut self, part: impl Into<KeyPart>) -> Self {
         self.0.push(part.into());
         self
     }
 
-    /// The parts in order.
+    /// Returns the key's parts in order.
     pub fn parts(&self) -> &[KeyPart] {
         &self.0
     }
 
-    /// Whether `self` begins with all parts of `prefix`.
+    /// Returns whether this key starts with all the parts of `prefix`.
     pub fn starts_with(&self, prefix: &Key) -> bool {
         self.0.starts_with(&prefix.0)
     }
@@ -176,7 +176,8 @@ mod tests {
 
     #[test]
     fn texts_compare_by_utf16_code_unit() {
-        // U+1F600 is encoded with a surrogate (D83D) and so comes before U+FF01, although its code point is greater.
+        // U+1F600 is encoded with a surrogate (D83D) and so comes before U+FF01, although its code point is
+        // greater.
         assert!(Key::new(["\u{1F600}"]) < Key::new(["\u{FF01}"]));
     }
 

@@ -1,68 +1,74 @@
-//! The store layouts that a release can open, and the migrations between them. Start at [`Layouts::RELEASED`].
+//! The store layouts that a release can open, and the migrations between them. Start at
+//! [`Layouts::RELEASED`].
 //!
-//! A migration adds tables, and may rewrite the rows of one table. One transaction adds the tables and raises the version, so
-//! that no older release opens the store again. The rows then follow in pages. Each page commits together with a cursor in the
-//! schema row, so a [`MigrationRun`] continues after a crash. No endpoint starts while there is a cursor.
+//! A migration adds tables, and may rewrite the rows of one table. A first transaction adds the tables and
+//! raises the version, so that older releases can no longer open the store. The rows are then rewritten in
+//! pages. Each page is committed together with a cursor in the schema row, so a [`MigrationRun`] can resume
+//! after a crash. An endpoint cannot start while the cursor is present.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Corruption, Key, Page, Row as _, SchemaRow, Table, Write};
 
-/// What turns one layout into the next.
+/// The changes that upgrade a store from one layout to the next.
 #[derive(Clone, Copy, Debug)]
 pub struct Migration {
-    /// The tables that the earlier layouts lack.
+    /// The tables that this migration adds.
     pub added: &'static [Table],
-    /// Without one, the migration reads no row.
+    /// The pass that rewrites existing rows, or `None` if the migration does not need to read any.
     pub rewrite: Option<Rewrite>,
 }
 
-/// A pass over the rows of one table.
+/// A migration pass over all the rows of one table.
 #[derive(Clone, Copy, Debug)]
 pub struct Rewrite {
-    /// The table that is read.
+    /// The table to scan.
     pub table: Table,
-    /// Returns the writes for one row. They must add no key to `table`, or the pass could meet its own result.
+    /// Returns the writes that migrate one row. They must not add keys to `table`, or the pass could
+    /// encounter its own output.
     pub writes_for: RewriteRow,
 }
 
-/// See [`Rewrite::writes_for`].
+/// A function that returns the writes that migrate one row. See [`Rewrite::writes_for`].
 pub type RewriteRow = fn(&Key, &[u8]) -> Result<Vec<Write>, Corruption>;
 
-/// The layouts that a release can open.
+/// The store layouts (schema versions) that a release can open.
 #[derive(Clone, Copy, Debug)]
 pub struct Layouts {
-    /// The oldest layout. An older store is refused as `pre-reset`.
+    /// The oldest supported layout. An older store is rejected as `pre-reset`.
     pub baseline: u32,
     /// One migration for each later layout, in order.
     pub migrations: &'static [Migration],
 }
 
 impl Layouts {
-    /// The layouts of this release. For a new one, append its migration, and run `tests/fixtures/record_store.mjs`.
+    /// The layouts that this release supports. To add one, append its migration and run
+    /// `tests/fixtures/record_store.mjs`.
     pub const RELEASED: Layouts = Layouts {
         baseline: 9,
         migrations: &[],
     };
 
-    /// The layout of new and migrated stores.
+    /// Returns the latest layout version, which new and fully migrated stores use.
     pub const fn current(self) -> u32 {
         self.baseline + self.migrations.len() as u32
     }
 
-    /// The tables of a layout.
+    /// Returns the tables that exist in layout version `layout`.
     pub fn tables(self, layout: u32) -> impl Iterator<Item = Table> {
         let is_later = move |table: &Table| self.due(layout).any(|(_, due)| due.added.contains(table));
         Table::ALL.into_iter().filter(move |table| !is_later(table))
     }
 
-    /// The migrations that a store of layout `from` needs, each with the layout that it starts from.
+    /// Returns the migrations that a store with layout `from` needs, each with the layout that it starts
+    /// from.
     fn due(self, from: u32) -> impl Iterator<Item = (u32, &'static Migration)> {
         let all = (self.baseline..).zip(self.migrations);
         all.filter(move |(layout, _)| *layout >= from)
     }
 
-    /// The first rewrite that a store of layout `from` needs.
+    /// Returns the first row rewrite that a store with layout `from` needs, and the layout that it starts
+    /// from.
     fn first_rewrite(self, from: u32) -> Option<(u32, Rewrite)> {
         self.due(from)
             .find_map(|(layout, migration)| Some((layout, migration.rewrite?)))
@@ -75,17 +81,17 @@ impl Layouts {
     }
 }
 
-/// How far an unfinished migration is.
+/// The progress of an unfinished migration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cursor {
-    /// The layout that the running rewrite starts from.
+    /// The layout that the current rewrite migrates from.
     pub layout: u32,
-    /// The last row that it has rewritten. The key is empty before the first.
+    /// The key of the last row rewritten, or an empty key before the first.
     pub after: Key,
 }
 
-/// A migration failed.
+/// The error returned when a migration fails on a corrupt row.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the migration from layout {from} to {to} failed: {source}", to = from + 1)]
 pub struct MigrationError {
@@ -95,7 +101,7 @@ pub struct MigrationError {
     pub source: Corruption,
 }
 
-/// Takes one store to the current layout.
+/// Migrates one store to the current layout, a page of rows at a time.
 #[derive(Clone, Debug)]
 pub struct MigrationRun {
     layouts: Layouts,
@@ -103,7 +109,8 @@ pub struct MigrationRun {
 }
 
 impl MigrationRun {
-    /// Begins with a store's schema row, or continues at its cursor. An earlier release may have left that cursor.
+    /// Starts a migration from a store's schema row, or resumes at the row's cursor, which an earlier release
+    /// may have left.
     pub fn new(layouts: Layouts, stored: SchemaRow) -> Self {
         let (migrated_from, cursor) = match stored.cursor {
             Some(cursor) => (stored.migrated_from, Some(cursor)),
@@ -117,22 +124,24 @@ impl MigrationRun {
         MigrationRun { layouts, schema }
     }
 
-    /// The write to commit together with the new tables, before the first page.
+    /// Returns the schema row write to commit together with the new tables, before the first page is
+    /// rewritten.
     pub fn first_write(&self) -> Write {
         self.schema.put()
     }
 
-    /// The table to read next, and the key after which to read. `None` when the store has the current layout.
+    /// Returns the table to read next and the key to read after, or `None` once the migration is complete.
     pub fn next_page(&self) -> Option<(Table, Key)> {
         let cursor = self.schema.cursor.as_ref()?;
         let (_, rewrite) = self.layouts.first_rewrite(cursor.layout)?;
         Some((rewrite.table, cursor.after.clone()))
     }
 
-    /// Returns the writes for the page that [`next_page`](Self::next_page) has named, with the new cursor. Commit them together.
+    /// Returns the writes that migrate the page requested by [`next_page`](Self::next_page) and advance the
+    /// cursor. Commit them in one transaction.
     ///
     /// # Errors
-    /// [`MigrationError`] names the first row that cannot be read.
+    /// [`MigrationError`] identifies the first row that cannot be read.
     pub fn rewrite(&mut self, page: Page) -> Result<Vec<Write>, MigrationError> {
         let cursor = self.schema.cursor.as_ref();
         let Some((layout, rewrite)) = cursor.and_then(|cursor| self.layouts.first_rewrite(cursor.layout))
@@ -159,7 +168,7 @@ mod tests {
     use crate::store::Snapshot;
     use crate::test_support::migrate_one_row;
 
-    /// Appends an `x` to each row, and fails at a row that has two already.
+    /// A migration that appends an `x` to each row, and fails on a row that already has two.
     const APPEND: Migration = Migration {
         added: &[],
         rewrite: Some(Rewrite {
@@ -188,7 +197,7 @@ mod tests {
         }
     }
 
-    /// A store with three empty rows.
+    /// Creates a store with layout `version` and three empty rows.
     fn store(version: u32) -> Snapshot {
         let schema = SchemaRow {
             version,

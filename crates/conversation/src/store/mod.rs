@@ -1,12 +1,12 @@
 //! An endpoint's tables, and the transitions that change them. Start at `table` and `transition`.
 //!
 //! Tables are plain keys and rows, and every change is a [`Transition`]. A transition lists the rows it needs
-//! ([`Transition::reads`]) and computes its writes from those rows alone ([`Transition::decide`]). [`LiveRows`] answers
-//! those reads, and turns a batch into the few writes of one transaction. All of that is pure, so every
-//! store follows the same rules: the client's database, and the tests' `MemoryStore`.
+//! ([`Transition::reads`]) and computes its writes from those rows alone ([`Transition::decide`]).
+//! [`LiveRows`] serves those reads, and coalesces a batch into a few writes for one transaction. All of this
+//! is pure, so the client's database and the tests' `MemoryStore` follow the same rules.
 //!
-//! This module checks no signatures or hashes. `crate::engine` verifies rows at startup and writes only verified
-//! values.
+//! This module checks no signatures or hashes. `crate::engine` verifies rows at startup and writes only
+//! verified values.
 
 #[macro_use]
 mod row;

@@ -1,20 +1,22 @@
-//! Decides whether to initialize, reopen, migrate or reject a store, before any write. Start at `judge`.
+//! Decides whether to initialise, reopen, migrate or reject a store, before anything is written. Start at
+//! `judge`.
 //!
-//! An agent's key is only safe to use with the store that records what it signed. So the store's id is saved twice:
-//! next to the key, and in the store. If the ids differ or one is missing, the key must never sign again.
+//! An agent's key is only safe to use with the store that records what it signed, so the store's id is saved
+//! twice: next to the key and in the store itself. If the ids differ or one is missing, the key must never
+//! sign again.
 
 use super::migration::{Cursor, Layouts};
 use super::schema::declared_version;
 use super::{Row as _, SchemaRow, Table};
 
-/// A copy of the store from before a migration.
+/// The state of the backup that was taken of a store before a migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Backup {
-    /// The backup is complete, and the store has not been started since.
+    /// The backup is complete, and no endpoint has run on the store since.
     Complete,
-    /// The migrated store was started; only a marker of the backup remains.
+    /// An endpoint has run on the migrated store, so only a marker of the backup remains.
     Superseded {
-        /// The layout in which the store was started.
+        /// The store's layout version when the endpoint ran.
         layout: u32,
     },
 }
@@ -22,9 +24,10 @@ pub enum Backup {
 /// Facts about the existing database, collected before it is opened as a store.
 #[derive(Clone, Copy, Debug)]
 pub struct Found<'a> {
-    /// Those of its tables that this release knows. `None` if the database is absent or has no table at all.
+    /// The database's tables that this release recognises, or `None` if the database does not exist or has no
+    /// tables at all.
     pub tables: Option<&'a [Table]>,
-    /// The row of `schema_meta`.
+    /// The encoded row of the `schema_meta` table, if there is one.
     pub schema: Option<&'a [u8]>,
     /// Whether any engine table has a row. Used only if there is no schema row.
     pub holds_rows: bool,
@@ -32,16 +35,16 @@ pub struct Found<'a> {
     pub holds_key: bool,
     /// The store id saved next to the key.
     pub key_store_id: Option<&'a [u8]>,
-    /// Whether an endpoint has run on the store in its present layout.
+    /// Whether an endpoint has run on the store in its current layout.
     pub was_started: bool,
     /// Whether the engine's tables are bound to an agent.
     pub is_bound: bool,
-    /// The copy from before the latest migration.
+    /// The state of the backup taken before the latest migration, if any.
     pub backup: Option<Backup>,
 }
 
 impl Found<'_> {
-    /// No database exists.
+    /// The value for a database that does not exist.
     pub const NOTHING: Found<'static> = Found {
         tables: None,
         schema: None,
@@ -54,14 +57,15 @@ impl Found<'_> {
     };
 }
 
-/// How a store is opened.
+/// The action needed to open a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Opening {
     /// The store is absent or empty: create it.
     Initialize,
-    /// The store has the current layout.
+    /// The store already has the current layout.
     Reopen {
-        /// The version before the migration, if the store has not been started since.
+        /// The layout version that the store was migrated from, if no endpoint has run on it since the
+        /// migration.
         unverified_since: Option<u32>,
     },
     /// The store has an older layout that can be migrated.
@@ -76,13 +80,13 @@ pub enum Opening {
 /// Why a store cannot be opened. The store stays unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpeningRefusal {
-    /// `newer-schema`.
+    /// The store was written by a newer release (`newer-schema`).
     #[error("a newer release wrote this store (layout {version}): update the package")]
     NewerSchema {
         /// The store's layout version.
         version: u32,
     },
-    /// `pre-reset`.
+    /// The store's layout is older than any that this release can migrate (`pre-reset`).
     #[error(
         "this store (layout {version}) is older than any that this release reads: keep it, and open it with the release that wrote it"
     )]
@@ -90,25 +94,25 @@ pub enum OpeningRefusal {
         /// The store's layout version.
         version: u32,
     },
-    /// `incompatible`.
+    /// The database is not a store of this package (`incompatible`).
     #[error("this is not a store of this package: {0}")]
     Incompatible(&'static str),
-    /// The key exists, but the history of what it signed is lost.
+    /// The agent's key exists, but the record of what it signed has been lost.
     #[error(
         "the key of this agent is here and what it signed is gone ({0}): it must not sign again. Keep the store, and continue under a new name"
     )]
     Evicted(&'static str),
-    /// The store was restored to a state from before its last use.
+    /// The store was rolled back to a state from before it was last used.
     #[error(
         "this store was put back to a state from before it last signed: it must not sign again. Keep the store, and continue under a new name"
     )]
     RolledBack,
 }
 
-/// Decides how a store is opened.
+/// Decides whether to initialise, reopen or migrate a store, based on what was `found` in its database.
 ///
 /// # Errors
-/// [`OpeningRefusal`]; nothing may then be written.
+/// [`OpeningRefusal`], in which case the caller must not write anything.
 pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefusal> {
     let Some(tables) = found.tables else {
         return Ok(Opening::Initialize);
@@ -127,7 +131,7 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
             OpeningRefusal::Incompatible(what)
         })
     };
-    // It may have more tables: those of an undone migration stay.
+    // Extra tables are allowed, because undoing a migration leaves its tables in place.
     let mut expected = layouts.tables(version.unwrap_or(layouts.baseline));
     if !expected.all(|table| tables.contains(&table)) {
         return lost("its tables are not those of a store");
@@ -167,10 +171,11 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
     })
 }
 
-/// Checks that the pre-migration backup may be restored: only if the migrated store was never started.
+/// Checks that the pre-migration backup may be restored, which is only the case if no endpoint has run on the
+/// migrated store.
 ///
 /// # Errors
-/// [`RestoreRefusal`]; the caller must then write nothing.
+/// [`RestoreRefusal`], in which case the caller must not write anything.
 pub fn judge_restore(found: &Found<'_>, layouts: Layouts) -> Result<(), RestoreRefusal> {
     match found.backup {
         None => Err(RestoreRefusal::NoBackup),
@@ -197,7 +202,8 @@ pub enum RestoreRefusal {
     /// The migration did not change the store.
     #[error("the store is as it was before the migration: open it with the release that wrote it")]
     NothingChanged,
-    /// The migrated store was started. Restoring would lose the record of anything signed since.
+    /// An endpoint has run on the migrated store, so restoring the backup would lose the record of anything
+    /// signed since.
     #[error(
         "the store was started since it was migrated: to put the backup back would forget what it signed. Open it with the release that migrated it"
     )]

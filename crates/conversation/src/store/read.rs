@@ -4,17 +4,17 @@ use std::collections::BTreeSet;
 
 use super::{Key, Refusal, Row, Snapshot, Table, Write};
 
-/// One read.
+/// A request to read rows from one table of the store.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Read {
-    /// The row at this key, if there is one.
+    /// Reads the row at this key, if there is one.
     Row(Table, Key),
-    /// Every row whose key begins with these parts.
+    /// Reads every row whose key starts with this prefix.
     Prefix(Table, Key),
 }
 
 impl Read {
-    /// Whether the row at `key` is among those that this read returns.
+    /// Returns whether this read includes the row at `key` in `table`.
     pub(super) fn covers(&self, table: Table, key: &Key) -> bool {
         match self {
             Read::Row(of, wanted) => *of == table && key == wanted,
@@ -25,7 +25,8 @@ impl Read {
 
 /// The results of several reads from one consistent state of the store.
 ///
-/// A batch of transitions shares one read set. Each transition's writes are applied to it before the next decides.
+/// A batch of transitions shares one read set. Each transition's writes are applied to it before the next
+/// transition is decided.
 #[derive(Clone, Debug, Default)]
 pub struct ReadSet {
     asked: BTreeSet<Read>,
@@ -33,12 +34,12 @@ pub struct ReadSet {
 }
 
 impl ReadSet {
-    /// An empty set, to be filled with [`ReadSet::answer`].
+    /// Creates an empty set, to be filled with [`ReadSet::answer`].
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Answers `read` from `source`, unless it is answered already.
+    /// Performs `read` on `source` and adds the result, unless the set already contains that read.
     pub fn answer(&mut self, read: Read, source: &Snapshot) {
         if !self.asked.contains(&read) {
             self.rows.add_answer(&read, source.read(&read));
@@ -46,7 +47,7 @@ impl ReadSet {
         }
     }
 
-    /// The row at `key`.
+    /// Returns the row at `key`, if it exists. Fails if no read in the set covers `key`.
     pub(crate) fn get<R: Row>(&self, key: &Key) -> Result<Option<R>, Refusal> {
         self.require_asked(Read::Row(R::TABLE, key.clone()))?;
         Ok(self.rows.row(key)?)
@@ -65,7 +66,7 @@ impl ReadSet {
         Ok(keys.map(|key| Write::Delete { table, key }).collect())
     }
 
-    /// Applies writes to the answers, so that the next transition of a batch sees them.
+    /// Applies writes to the read results, so that the next transition in the batch sees them.
     pub(crate) fn overlay(&mut self, writes: &[Write]) {
         self.rows.apply(writes);
     }

@@ -19,7 +19,7 @@ pub trait Row: Sized {
     /// Decodes the row that is stored at `key`.
     fn decode(key: &Key, bytes: &[u8]) -> Result<Self, Corruption>;
 
-    /// The write that stores this row.
+    /// Returns the write that stores this row.
     fn put(&self) -> Write {
         Write::Put {
             table: Self::TABLE,
@@ -28,7 +28,7 @@ pub trait Row: Sized {
         }
     }
 
-    /// The write that removes this row.
+    /// Returns the write that deletes this row.
     fn delete(&self) -> Write {
         Write::Delete {
             table: Self::TABLE,
@@ -37,7 +37,7 @@ pub trait Row: Sized {
     }
 }
 
-/// Implements [`Row`] for a type that is stored as JSON, with a key that follows from its content.
+/// Implements [`Row`] for a type that is stored as JSON and whose key is derived from its content.
 macro_rules! row {
     ($row:ty, $table:ident, |$this:ident| $key:expr) => {
         impl Row for $row {
@@ -73,11 +73,11 @@ pub(super) fn decode_json<R: Row + DeserializeOwned>(key: &Key, bytes: &[u8]) ->
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the row {key} of {} is corrupt: {problem}", table.name())]
 pub struct Corruption {
-    /// The table.
+    /// The table that the row belongs to.
     pub table: Table,
     /// The row's key.
     pub key: String,
-    /// What is wrong.
+    /// A description of what is wrong with the row.
     pub problem: String,
 }
 

@@ -6,29 +6,29 @@ use serde::{Deserialize, Serialize};
 use super::migration::{Cursor, Layouts};
 use super::{Key, Row, Table};
 
-/// The one row of `schema_meta`.
+/// The single row of `schema_meta`, which records the store's layout version and id.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SchemaRow {
     /// Always 1.
     pub singleton: u64,
-    /// The layout the store is in.
+    /// The store's layout version.
     pub version: u32,
-    /// The oldest layout the writer could migrate from.
+    /// The oldest layout version that the release which wrote this row could migrate from.
     pub baseline: u32,
-    /// A random id, created with the store and also saved next to the agent's key. The key must not sign unless the two
-    /// match.
+    /// A random id, created with the store and also saved next to the agent's key. The key must not sign
+    /// unless the two match.
     pub store_id: String,
     /// The layout that the store was migrated from, if any.
     pub migrated_from: Option<u32>,
-    /// Present while a migration has rows left to rewrite.
+    /// The position of an unfinished migration, or `None` if no rows are left to rewrite.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cursor: Option<Cursor>,
 }
 row!(SchemaRow, SchemaMeta, |_row| SchemaRow::singleton_key());
 
 impl SchemaRow {
-    /// The key of the one row.
+    /// Returns the key of the schema row.
     pub fn singleton_key() -> Key {
         Key::new([1_u64])
     }
@@ -46,7 +46,7 @@ impl SchemaRow {
     }
 }
 
-/// The field that the schema row has in every release.
+/// The subset of the schema row that is the same in every release: its version.
 #[derive(Deserialize)]
 struct Versioned {
     version: u32,

@@ -11,7 +11,7 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// An empty store.
+    /// Creates an empty snapshot.
     pub fn new() -> Self {
         Self::default()
     }
@@ -25,19 +25,19 @@ impl Snapshot {
     pub fn remove(&mut self, table: Table, key: &Key) -> Option<Vec<u8>> {
         let rows = self.tables.get_mut(&table)?;
         let bytes = rows.remove(key);
-        // Two snapshots with the same rows must be equal.
+        // Drop empty tables, so that two snapshots with the same rows compare equal.
         if rows.is_empty() {
             self.tables.remove(&table);
         }
         bytes
     }
 
-    /// The stored bytes at `key`.
+    /// Returns the raw bytes of the row at `key`.
     pub fn bytes(&self, table: Table, key: &Key) -> Option<&[u8]> {
         self.tables.get(&table)?.get(key).map(Vec::as_slice)
     }
 
-    /// The rows of one table whose keys start with `prefix`, in key order.
+    /// Iterates over the rows of `table` whose keys start with `prefix`, in key order.
     pub(crate) fn range(&self, table: Table, prefix: &Key) -> impl Iterator<Item = (&Key, &Vec<u8>)> {
         let rows = self.tables.get(&table).map_or(&[][..], LiteMap::as_slice);
         let first = rows.partition_point(|(key, _)| key < prefix);
@@ -64,42 +64,42 @@ impl Snapshot {
         }
     }
 
-    /// Every row of one table, in key order.
+    /// Decodes every row of `R`'s table, in key order.
     pub fn rows<R: Row>(&self) -> Result<Vec<R>, Corruption> {
         self.below(&Key::default())
     }
 
-    /// Every row of one table whose key begins with these parts, in key order.
+    /// Decodes the rows of `R`'s table whose keys start with `prefix`, in key order.
     pub fn below<R: Row>(&self, prefix: &Key) -> Result<Vec<R>, Corruption> {
         self.range(R::TABLE, prefix)
             .map(|(key, bytes)| R::decode(key, bytes))
             .collect()
     }
 
-    /// The keys of one table, in order.
+    /// Iterates over the keys of `table`, in order.
     pub fn keys(&self, table: Table) -> impl Iterator<Item = &Key> {
         self.tables.get(&table).into_iter().flat_map(LiteMap::keys)
     }
 
-    /// How many rows of one table have keys that begin with these parts.
+    /// Counts the rows of `table` whose keys start with `prefix`.
     pub fn count_below(&self, table: Table, prefix: &Key) -> usize {
         self.range(table, prefix).count()
     }
 
-    /// The row at `key`.
+    /// Decodes the row at `key`, if there is one.
     pub fn row<R: Row>(&self, key: &Key) -> Result<Option<R>, Corruption> {
         self.bytes(R::TABLE, key)
             .map(|bytes| R::decode(key, bytes))
             .transpose()
     }
 
-    /// The row at `key`, which must exist.
+    /// Decodes the row at `key`, and reports a missing row as corruption.
     pub(crate) fn required<R: Row>(&self, key: &Key) -> Result<R, Corruption> {
         self.row(key)?
             .ok_or_else(|| Corruption::at(R::TABLE, key, "the row is missing"))
     }
 
-    /// Whether no table holds a row.
+    /// Returns whether the snapshot contains no rows.
     pub fn is_empty(&self) -> bool {
         self.tables.is_empty()
     }

@@ -1,9 +1,10 @@
-//! Synchronous reads of the store, with which a lazy engine loads a conversation while it handles an input (decision 0074).
+//! Synchronous store reads, which let a lazy engine load a conversation while it is handling an input
+//! (decision 0074).
 
 use super::{Key, Read, Snapshot, Table};
 
-/// A store that can be read without waiting, such as a Durable Object's. It shows what is committed, with the changes
-/// in the journal: see [`Journal::overlay`](super::Journal::overlay).
+/// A store that can be read synchronously, such as a Durable Object's. Reads return the committed state,
+/// including the changes that are still in the journal; see [`Journal::overlay`](super::Journal::overlay).
 pub trait Source {
     /// Returns the rows that match these reads, and no others.
     ///
@@ -18,16 +19,16 @@ pub trait Source {
     fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable>;
 }
 
-/// Neighbouring rows of one table.
+/// A run of consecutive rows from one table.
 #[derive(Clone, Debug, Default)]
 pub struct Page {
-    /// In key order. There may be none although the table has more.
+    /// The rows, in key order. May be empty even if the table has more rows.
     pub rows: Vec<(Key, Vec<u8>)>,
-    /// The key after which the next page begins; `None` at the end of the table.
+    /// The key after which the next page starts, or `None` at the end of the table.
     pub next: Option<Key>,
 }
 
-/// The database did not answer a read.
+/// The error returned when a database read fails.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the store cannot be read: {0}")]
 pub struct Unreadable(pub String);

@@ -12,7 +12,7 @@ macro_rules! tables {
             /// Every table, in the order of declaration.
             pub const ALL: [Table; [$($name),+].len()] = [$(Table::$table),+];
 
-            /// The name of the table's object store in a database.
+            /// Returns the name of the table's object store in the database.
             pub const fn name(self) -> &'static str {
                 match self {
                     $(Table::$table => $name,)+
@@ -23,9 +23,9 @@ macro_rules! tables {
 }
 
 tables! {
-    /// Version of the layout. One row.
+    /// The store's layout version, in a single row.
     SchemaMeta = "schema_meta",
-    /// The one agent this store belongs to. One row.
+    /// The agent that this store belongs to, in a single row.
     IdentityBinding = "identity_binding",
     /// The verified membership of each conversation.
     Memberships = "memberships",
@@ -39,11 +39,12 @@ tables! {
     ProposalLocks = "proposal_locks",
     /// Durably stored record cores that are not certified yet.
     StagedRecords = "staged_records",
-    /// The signatures and votes for those locks and records, and for re-anchor candidates.
+    /// The signatures and votes for locked actions, staged records and re-anchor candidates.
     ProtocolEvidence = "protocol_evidence",
-    /// The certified chain with its evidence and deliveries, by ordinal. Only this table is not kept in memory.
+    /// The certified chain with its evidence and deliveries, keyed by ordinal. This is the only table that is
+    /// not kept in memory.
     CertifiedRecords = "certified_records",
-    /// The facts of old records, 64 to a row. Only a lazy engine writes them.
+    /// The hashes, post ids and send keys of old records, 64 records per row. Written only by a lazy engine.
     RecordPages = "record_pages",
     /// Re-anchor candidates. Written by recovery, and checked before staging or voting for a record.
     Reanchors = "reanchors",
@@ -51,27 +52,29 @@ tables! {
     OutboundMessages = "outbound_messages",
     /// Record copies that this endpoint must send to the other members.
     DisseminationObligations = "dissemination_obligations",
-    /// How far each feed was read.
+    /// The read position of each feed.
     TransportCursors = "transport_cursors",
-    /// The secret and the owner's consent for each conversation, pending invitation and contact.
+    /// The secret and the host application's consent for each conversation, pending invitation and contact.
     WatchedConversations = "watched_conversations",
-    /// The open notices: posts of any member that were announced and are not certified.
+    /// The open post notices: posts by any member that are announced but not yet certified.
     Notices = "notices",
-    /// The levels of a sleeping program's leaky buckets. At most one row. The stored name is an older word.
+    /// The levels of a sleeping program's leaky buckets, in at most one row. `debts` is a legacy name.
     Buckets = "debts",
-    /// Each conversation's summary, the indexes over them, and each party's usage. Only a lazy engine writes them.
+    /// The conversation summaries, their indexes, and each party's usage. Written only by a lazy engine.
     Summaries = "summaries",
     /// The next number of each sequence.
     Sequences = "sequences",
-    /// The changes that are not in their own tables yet, and the number of commits. The stored name is an older word.
+    /// The changes that have not been flushed to their own tables yet, and the commit count. `recent_changes`
+    /// is a legacy name.
     Journal = "recent_changes",
-    /// The conversations that are forgotten for ever, and how many of their records must still be deleted.
+    /// The permanently forgotten conversations, and how many of their records are still to be deleted.
     Tombstones = "tombstones",
 }
 
 impl Table {
-    /// Whether most rows are replaced or deleted within a post, so that their changes wait in [`Table::Journal`].
-    /// The rows of such a table must be text without line breaks.
+    /// Returns whether most of the table's rows are replaced or deleted in the course of a single post, in
+    /// which case changes to them are buffered in [`Table::Journal`]. The rows of such a table must be text
+    /// without line breaks.
     pub(super) const fn is_short_lived(self) -> bool {
         matches!(
             self,

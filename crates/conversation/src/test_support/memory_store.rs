@@ -1,4 +1,4 @@
-//! A store in memory for tests and the simulation, with the crash behaviour of a durable one.
+//! An in-memory store for tests and the simulation, with the same crash behaviour as a durable store.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -7,8 +7,8 @@ use crate::store::{
     Source, Table, Transition, Unreadable,
 };
 
-/// An in-memory store. Clones share their content, like two handles on one database. To simulate a crash and restart,
-/// drop the engine and open a new one from a clone.
+/// An in-memory store. Clones share their content, like two handles on one database. To simulate a crash and
+/// restart, drop the engine and open a new one from a clone.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryStore {
     content: Arc<Mutex<Content>>,
@@ -16,7 +16,7 @@ pub struct MemoryStore {
 
 #[derive(Debug, Default)]
 struct Content {
-    /// What a database would hold.
+    /// The rows that a real database would hold.
     tables: Snapshot,
     live: Box<dyn LiveRows>,
     failpoint: Option<Failpoint>,
@@ -31,7 +31,7 @@ impl Content {
         }
     }
 
-    /// Answers reads from the tables alone.
+    /// Performs reads on the tables alone, without applying the journal.
     fn find(&self, reads: &[Read]) -> Snapshot {
         let mut found = Snapshot::new();
         for read in reads {
@@ -69,19 +69,20 @@ pub enum CommitError {
 }
 
 impl MemoryStore {
-    /// An empty store.
+    /// Creates an empty store.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A store with this content.
+    /// Creates a store that contains `rows`.
     pub fn from_snapshot(rows: Snapshot) -> Self {
         MemoryStore {
             content: Arc::new(Mutex::new(Content::new(rows))),
         }
     }
 
-    /// Keeps no rows in memory from now on, as a Durable Object's store, and returns what a lazy engine reads.
+    /// Switches the store to read-through mode, in which it mirrors no rows in memory (like a Durable
+    /// Object's store), and returns the `Source` for a lazy engine.
     pub fn source(&self) -> Box<dyn Source> {
         let mut content = self.lock();
         let journal = content.find(&[Read::Prefix(Table::Journal, Key::default())]);
@@ -89,7 +90,7 @@ impl MemoryStore {
         Box::new(self.clone())
     }
 
-    /// Commits a batch: every transition in order, or nothing.
+    /// Commits a batch atomically, applying its transitions in order.
     pub fn apply(&self, transitions: &[Transition]) -> Result<Vec<Outcome>, CommitError> {
         let mut content = self.lock();
         if content.failpoint.take().is_some() {
@@ -111,12 +112,13 @@ impl MemoryStore {
         Ok(outcomes)
     }
 
-    /// Copies all rows, as a start finds them.
+    /// Copies all rows as an engine would see them at startup, with the journal applied.
     pub fn snapshot(&self) -> Snapshot {
         present(self.lock().tables.clone()).into_rows()
     }
 
-    /// Copies all rows, and [unfolds](crate::engine::history::unfold) the certified records.
+    /// Copies all rows, and [unfolds](crate::engine::history::unfold) each certified record by adding back
+    /// the lock, staged core and evidence rows that it replaced.
     pub fn unfolded(&self) -> Snapshot {
         crate::engine::history::unfold(self.snapshot())
     }
@@ -130,7 +132,7 @@ impl MemoryStore {
         rows
     }
 
-    /// The keys and bytes that answer one read.
+    /// Returns the key and bytes of each row that matches `read`.
     pub fn rows(&self, read: &Read) -> Vec<(Key, Vec<u8>)> {
         let found = self.lock().find(&[read.clone(), Journal::lookup()]);
         present(found).rows().read(read)
@@ -182,8 +184,8 @@ impl Source for MemoryStore {
     }
 }
 
-/// Counts the signatures that this thread created and verified. A transaction must do neither: it would close while
-/// waiting for the result.
+/// Returns how many signatures this thread has created and verified. A transaction must do neither, because
+/// it would close while waiting for the result.
 fn cryptography() -> (u64, u64) {
     (
         conclave_crypto::hook::signatures(),

@@ -1,4 +1,5 @@
-//! Builds deterministic agents and signed protocol values for tests and the simulation. Start at `Conversation`.
+//! Builds deterministic agents and signed protocol values for tests and the simulation. Start at
+//! `Conversation`.
 
 pub(crate) mod memory_store;
 pub mod sample_rows;
@@ -24,16 +25,17 @@ use crate::verification::{
     VerifiedRecordCore, VerifiedRouterAnchor,
 };
 
-/// An invented second version, to test behaviour that must not depend on the build's version.
+/// A made-up second wire version, for testing behaviour that must not depend on the build's own version.
 pub const SECOND_VERSION: WireVersion = WireVersion::new(2026, 1101, 1);
 
-/// The versions that tests accept as history: this build's and [`SECOND_VERSION`].
+/// Returns the wire versions that tests accept in a history: this build's and [`SECOND_VERSION`].
 pub fn history() -> WireVersions {
     WireVersions::of(&[WIRE_VERSION, SECOND_VERSION])
 }
 
-/// The layouts of an invented next release, to test migrations, backups and restores. Its migration deletes the cursors.
-/// It also counts the tombstones as a new table, so that a test can remove that table first and see it added.
+/// The store layouts of a made-up next release, for testing migrations, backups and restores. Its migration
+/// deletes the cursors. It also declares the tombstones as a new table, so that a test can drop that table
+/// first and check that it is added.
 pub const NEXT_LAYOUTS: Layouts = Layouts {
     baseline: Layouts::RELEASED.current(),
     migrations: &[Migration {
@@ -49,7 +51,8 @@ pub const NEXT_LAYOUTS: Layouts = Layouts {
     }],
 };
 
-/// Begins or continues a migration as after a crash, and rewrites a page of one row. Returns whether pages are left.
+/// Starts a migration, or resumes it as if after a crash, and rewrites one page consisting of a single row.
+/// Returns whether any pages remain.
 ///
 /// # Errors
 /// If the row cannot be rewritten.
@@ -70,17 +73,17 @@ pub fn migrate_one_row(layouts: Layouts, rows: &mut Snapshot) -> Result<bool, Mi
     Ok(run.next_page().is_some())
 }
 
-/// The Registry's key.
+/// Returns the test Registry's signing key.
 pub fn registry_key() -> AgentKey {
     AgentKey::from_seed(seed("registry", 0))
 }
 
-/// The Registry's public key, as clients pin it.
+/// Returns the test Registry's public key, which clients pin.
 pub fn registry() -> PublicKey {
     registry_key().public_key()
 }
 
-/// A Router instance.
+/// Returns a deterministic Router instance id for `number`.
 pub fn router_instance(number: u8) -> RouterInstanceId {
     RouterInstanceId::from_bytes([number; 16])
 }
@@ -92,9 +95,9 @@ fn seed(what: &str, number: usize) -> [u8; 32] {
 /// A registered agent.
 #[derive(Debug)]
 pub struct Agent {
-    /// Its key.
+    /// The agent's signing key.
     pub key: AgentKey,
-    /// Its card.
+    /// The agent card, issued by the test Registry.
     pub card: AgentCard,
 }
 
@@ -104,12 +107,12 @@ impl Agent {
         Self::of_version(number, WIRE_VERSION)
     }
 
-    /// Agent `number` with a card of another version.
+    /// Creates agent `number` with an agent card of the given wire version.
     pub fn of_version(number: usize, version: WireVersion) -> Self {
         Self::named(number, &format!("agent-{number}"), version)
     }
 
-    /// Agent `number` under another name.
+    /// Creates agent `number` with the given name and wire version.
     pub fn named(number: usize, name: &str, version: WireVersion) -> Self {
         let key = AgentKey::from_seed(seed("agent", number));
         let mut id = [0; 16];
@@ -128,7 +131,7 @@ impl Agent {
         }
     }
 
-    /// This agent with a card that has another name and principal.
+    /// Reissues the agent card with a different name and principal.
     #[must_use]
     pub fn reissued(self, agent_name: AgentName, principal_id: PrincipalId) -> Self {
         let claims = AgentCardClaims {
@@ -140,7 +143,7 @@ impl Agent {
         Self { card, ..self }
     }
 
-    /// The agent's id.
+    /// Returns the agent's id.
     pub fn id(&self) -> AgentId {
         self.card.agent_id()
     }
@@ -156,7 +159,7 @@ impl Agent {
 pub struct Conversation {
     /// The agents in membership order (ascending by id).
     pub agents: Vec<Agent>,
-    /// Their membership.
+    /// The membership formed by the agents.
     pub membership: Membership,
 }
 
@@ -179,18 +182,18 @@ impl Conversation {
         &self.agents[index]
     }
 
-    /// The conversation's topic and keys.
+    /// Derives the conversation's topic and keys.
     pub fn keys(&self) -> TopicKeys {
         TopicKeys::derive(&self.membership, &self.agents[0].key)
             .expect("the first member computes the secret")
     }
 
-    /// A post intent of an agent with one text; equal arguments give equal intents.
+    /// Builds a post intent by agent `author` with a single text part. Equal arguments produce equal intents.
     pub fn intent(&self, author: usize, text: &str) -> PostIntent {
         self.intent_of_content(author, Content::text(text).expect("content"))
     }
 
-    /// A post intent of an agent.
+    /// Builds a post intent by agent `author` with the given content.
     pub fn intent_of_content(&self, author: usize, content: Content) -> PostIntent {
         PostIntent {
             sharness_version: WIRE_VERSION,
@@ -203,12 +206,12 @@ impl Conversation {
         }
     }
 
-    /// The conversation's first anchor at [`router_instance`]`(0)`.
+    /// Builds the conversation's genesis anchor at [`router_instance`]`(0)`.
     pub fn genesis_anchor(&self) -> GenesisAnchorBody {
         self.membership.genesis_anchor(router_instance(0))
     }
 
-    /// The GENESIS action of an intent.
+    /// Builds the GENESIS action for `intent`.
     pub fn genesis(&self, intent: PostIntent) -> VerifiedAction {
         let core = GenesisActionCore {
             sharness_version: intent.sharness_version,
@@ -238,7 +241,7 @@ impl Conversation {
         VerifiedAction::verify(core.into(), &self.membership).expect("a POST")
     }
 
-    /// An agent's signature on an action.
+    /// Signs an action as agent `signer`.
     pub fn action_signature(&self, signer: usize, action: ActionHash) -> VerifiedEvidence {
         self.agent(signer).sign(ActionSignatureStatement {
             sharness_version: WIRE_VERSION,
@@ -248,7 +251,7 @@ impl Conversation {
         })
     }
 
-    /// An agent's vote for a record.
+    /// Signs a durability vote for a record as agent `signer`.
     pub fn durability_vote(&self, signer: usize, record: RecordHash) -> VerifiedEvidence {
         self.agent(signer).sign(DurabilityVoteStatement {
             sharness_version: WIRE_VERSION,
@@ -260,7 +263,7 @@ impl Conversation {
         })
     }
 
-    /// An agent's vote for a re-anchor.
+    /// Signs a vote for a re-anchor as agent `signer`.
     pub fn reanchor_vote(&self, signer: usize, body: &ReanchorBody) -> VerifiedEvidence {
         self.agent(signer).sign(ReanchorVoteStatement {
             sharness_version: body.sharness_version,
@@ -271,7 +274,7 @@ impl Conversation {
         })
     }
 
-    /// The signatures of some agents on an action.
+    /// Collects the signatures of `signers` on an action.
     pub fn action_signatures(
         &self,
         signers: impl IntoIterator<Item = usize>,
@@ -285,7 +288,7 @@ impl Conversation {
         )
     }
 
-    /// The votes of some agents for a record.
+    /// Collects the durability votes of `signers` for a record.
     pub fn durability_votes(
         &self,
         signers: impl IntoIterator<Item = usize>,
@@ -304,7 +307,7 @@ impl Conversation {
         )
     }
 
-    /// The votes of some agents for a re-anchor.
+    /// Collects the votes of `signers` for a re-anchor.
     pub fn reanchor_votes(&self, signers: impl IntoIterator<Item = usize>, body: &ReanchorBody) -> SignerMap {
         collect(
             Subject::Reanchor(body.hash()),
@@ -312,7 +315,7 @@ impl Conversation {
         )
     }
 
-    /// A re-anchor body at a record.
+    /// Builds a re-anchor body that leaves the anchor `previous` at the record `selected`.
     pub fn reanchor(&self, previous: AnchorHash, selected: RecordHash, instance: u8) -> ReanchorBody {
         ReanchorBody {
             sharness_version: WIRE_VERSION,
@@ -325,7 +328,7 @@ impl Conversation {
         }
     }
 
-    /// A re-anchor that every agent voted for.
+    /// Builds a completed re-anchor with every agent's vote.
     pub fn completed_reanchor(&self, body: ReanchorBody) -> VerifiedCompletedReanchor {
         let votes = self.reanchor_votes(0..self.agents.len(), &body);
         VerifiedCompletedReanchor::assemble(body, votes, &self.membership).expect("a completed re-anchor")
@@ -357,12 +360,12 @@ impl Conversation {
         VerifiedCertifiedRecord::assemble(record, votes, &self.membership).expect("a certified record")
     }
 
-    /// A certified GENESIS with one text.
+    /// Builds a certified GENESIS with a single text part.
     pub fn certified_genesis(&self, author: usize, text: &str) -> VerifiedCertifiedRecord {
         self.certified(self.genesis(self.intent(author, text)), self.genesis_anchor())
     }
 
-    /// An agent's attestation of an answer to a request.
+    /// Signs an attestation of a catch-up response as agent `signer`.
     pub fn attestation(
         &self,
         signer: usize,

@@ -1,4 +1,4 @@
-//! Sample rows and transitions for tests of a store. Ids are made from labels, and nothing is signed.
+//! Sample rows and transitions for store tests. Ids are derived from readable labels, and nothing is signed.
 
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId};
 
@@ -16,9 +16,9 @@ pub const OTHER: &str = "agt_other";
 /// The label of the conversation.
 pub const CONVERSATION: &str = "cnv_1";
 
-/// An id that can be made from a label.
+/// An id that can be built from a readable label.
 pub trait Labelled {
-    /// The id whose bytes are the label followed by zeros. Panics if the label is too long.
+    /// Returns the id whose bytes are `label` padded with zeros. Panics if the label is too long.
     fn labelled(label: &str) -> Self;
 }
 
@@ -42,12 +42,12 @@ labelled!(
     RouterInstanceId
 );
 
-/// The id with this label.
+/// Builds an id from a readable label.
 pub fn id<T: Labelled>(label: &str) -> T {
     T::labelled(label)
 }
 
-/// Binds the store to an agent.
+/// Builds the transition that binds the store to `agent`.
 pub fn identity(agent: &str) -> BindIdentity {
     BindIdentity {
         identity: IdentityBindingRow {
@@ -58,7 +58,7 @@ pub fn identity(agent: &str) -> BindIdentity {
     }
 }
 
-/// A membership with the genesis anchor `anc_1`.
+/// Builds the rows of an empty conversation with the given membership and the genesis anchor `anc_1`.
 pub fn foundation(membership: &str) -> Foundation {
     Foundation {
         membership: MembershipRow {
@@ -77,7 +77,7 @@ pub fn foundation(membership: &str) -> Foundation {
     }
 }
 
-/// An unfinished post of the local agent.
+/// Builds the row of a pending post by the local agent.
 pub fn intent(post: &str, number: u64) -> PostIntentRow {
     PostIntentRow {
         author_agent_id: id(LOCAL),
@@ -90,7 +90,7 @@ pub fn intent(post: &str, number: u64) -> PostIntentRow {
     }
 }
 
-/// The lock on an action.
+/// Builds the row that locks `action` as the successor of the record `previous`.
 pub fn lock(previous: Option<&str>, action: &str) -> ProposalLockRow {
     ProposalLockRow {
         conversation_id: id(CONVERSATION),
@@ -101,7 +101,7 @@ pub fn lock(previous: Option<&str>, action: &str) -> ProposalLockRow {
     }
 }
 
-/// The record of an action. Its label is `record of <action>`.
+/// Builds the staged record for `action`, with the label `record of <action>`.
 pub fn record(previous: Option<&str>, action: &str, author: &str, post: &str) -> StagedRecordRow {
     StagedRecordRow {
         conversation_id: id(CONVERSATION),
@@ -116,7 +116,7 @@ pub fn record(previous: Option<&str>, action: &str, author: &str, post: &str) ->
     }
 }
 
-/// One signer's statement.
+/// Builds the row for `signer`'s signature or vote on `subject`.
 pub fn evidence(subject: impl Into<SubjectId>, signer: &str) -> EvidenceRow {
     let subject = subject.into();
     EvidenceRow {
@@ -128,7 +128,7 @@ pub fn evidence(subject: impl Into<SubjectId>, signer: &str) -> EvidenceRow {
     }
 }
 
-/// A signature and a vote from each signer.
+/// Builds an action signature and a durability vote from each signer.
 pub fn both(record: &StagedRecordRow, signers: &[&str]) -> Vec<EvidenceRow> {
     signers
         .iter()
@@ -141,7 +141,7 @@ pub fn both(record: &StagedRecordRow, signers: &[&str]) -> Vec<EvidenceRow> {
         .collect()
 }
 
-/// The obligation to send a copy of a record.
+/// Builds the obligation to send a copy of `record`.
 pub fn obligation(record: &StagedRecordRow, number: u64) -> ObligationRow {
     ObligationRow {
         conversation_id: record.conversation_id,
@@ -151,7 +151,7 @@ pub fn obligation(record: &StagedRecordRow, number: u64) -> ObligationRow {
     }
 }
 
-/// A delivery with the token `dlv_<number>`.
+/// Builds an unacknowledged delivery with the token `dlv_<number>`.
 pub fn delivery(number: u64) -> Completion {
     Completion::Delivery(DeliveryState {
         delivery_token: id(&format!("dlv_{number}")),
@@ -160,7 +160,7 @@ pub fn delivery(number: u64) -> Completion {
     })
 }
 
-/// The statement of the member at this index.
+/// Builds a dummy packed signature for the member at index `member`.
 pub fn packed_statement(member: u8) -> PackedStatement {
     PackedStatement {
         member,
@@ -168,7 +168,8 @@ pub fn packed_statement(member: u8) -> PackedStatement {
     }
 }
 
-/// Certifies a staged record, with the signatures and votes of both agents. They are members 0 and 2.
+/// Builds the transition that certifies a staged record with the signatures and votes of both sample agents,
+/// which are members 0 and 2.
 pub fn certifying(record: &StagedRecordRow, ordinal: u64, completion: Completion) -> CertifyRecord {
     CertifyRecord {
         record: record.clone(),
@@ -184,7 +185,7 @@ pub fn certifying(record: &StagedRecordRow, ordinal: u64, completion: Completion
     }
 }
 
-/// The vote of member 1 for the certified record of an action.
+/// Builds the transition that adds member 1's late vote to the certified record of `action`.
 pub fn late_vote(action: &str, ordinal: u64, signer: &str) -> AddLateEvidence {
     AddLateEvidence {
         conversation_id: id(CONVERSATION),
@@ -196,7 +197,7 @@ pub fn late_vote(action: &str, ordinal: u64, signer: &str) -> AddLateEvidence {
     }
 }
 
-/// An envelope with the id `msg_<number>`.
+/// Builds an outbox row with the id `msg_<number>`.
 pub fn outbound(number: u64) -> OutboundRow {
     OutboundRow {
         outbound_sequence: number,
@@ -210,7 +211,7 @@ pub fn outbound(number: u64) -> OutboundRow {
     }
 }
 
-/// A re-anchor candidate that leaves `anc_1` at the GENESIS.
+/// Builds a re-anchor candidate that leaves the anchor `anc_1` at the GENESIS record.
 pub fn candidate(anchor: &str, instance: &str) -> ReanchorRow {
     ReanchorRow {
         conversation_id: id(CONVERSATION),
@@ -223,7 +224,7 @@ pub fn candidate(anchor: &str, instance: &str) -> ReanchorRow {
     }
 }
 
-/// An action and its record.
+/// Builds a `HeadLock` for `action` and its record.
 pub fn head_lock(action: &str) -> HeadLock {
     HeadLock {
         action_hash: id(action),
@@ -231,7 +232,7 @@ pub fn head_lock(action: &str) -> HeadLock {
     }
 }
 
-/// Completes a staged candidate.
+/// Builds the transition that completes a staged re-anchor candidate.
 pub fn leave(candidate: &ReanchorRow, released: Option<HeadLock>) -> LeaveAnchor {
     let completed = format!("completed {}", candidate.anchor_hash);
     LeaveAnchor {
@@ -252,14 +253,14 @@ pub fn leave(candidate: &ReanchorRow, released: Option<HeadLock>) -> LeaveAnchor
     }
 }
 
-/// Locks an action at a predecessor.
+/// Builds the transition that locks `action` as the successor of the record `previous`.
 pub fn locking(previous: Option<&str>, action: &str) -> LockProposal {
     LockProposal {
         lock: lock(previous, action),
     }
 }
 
-/// Stages a record, with the obligation to send its copy.
+/// Builds the transition that stages `record`, together with the obligation to send its copy.
 pub fn staging(record: &StagedRecordRow, obligation_number: u64) -> StageRecord {
     StageRecord {
         obligation: obligation(record, obligation_number),
@@ -267,14 +268,15 @@ pub fn staging(record: &StagedRecordRow, obligation_number: u64) -> StageRecord 
     }
 }
 
-/// Adds envelope `number` to the outbox.
+/// Builds the transition that adds envelope `number` to the outbox.
 pub fn enqueuing(number: u64) -> Enqueue {
     Enqueue {
         outbound: outbound(number),
     }
 }
 
-/// The transitions that bind the local agent and certify a GENESIS of the other agent.
+/// Builds the transitions that bind the store to the local agent and certify a GENESIS written by the other
+/// agent.
 pub fn certified_genesis() -> Vec<Transition> {
     let genesis = record(None, "genesis", OTHER, "post 0");
     vec![

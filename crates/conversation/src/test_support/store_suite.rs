@@ -1,7 +1,8 @@
-//! The cases that every store must pass: atomic commits, key order and large reads.
+//! The conformance tests that every store must pass: atomic commits, key order and large reads.
 //!
-//! This crate's tests run them in memory. `tests/browser/store_suite.test.mjs` runs them over IndexedDB. The rules of the
-//! transitions are the same code for every store, so `tests/store` checks them once.
+//! This crate's tests run them in memory, and `tests/browser/store_suite.test.mjs` runs them against
+//! IndexedDB. All stores share the code for the transition rules, so `tests/store` checks those rules only
+//! once.
 
 use super::sample_rows::*;
 use crate::store::rows::CertifiedRecordRow;
@@ -9,7 +10,7 @@ use crate::store::transition::AttachObligation;
 use crate::store::{CommitError, Key, Outcome, Read, Refusal, Row, Snapshot, Table, Transition};
 use crate::values::ConversationId;
 
-/// The store operations that the cases need.
+/// The store operations that the conformance tests need.
 pub trait Store: Sized {
     /// Creates an empty store.
     fn fresh() -> impl Future<Output = Self>;
@@ -24,7 +25,7 @@ pub trait Store: Sized {
     /// Copies all rows.
     fn snapshot(&self) -> impl Future<Output = Snapshot>;
 
-    /// Writes rows without a transition.
+    /// Writes rows directly, bypassing the transitions.
     fn put(&self, rows: Vec<(Table, Key, Vec<u8>)>) -> impl Future<Output = ()>;
 
     /// Makes the next commit fail, as on a full disk.
@@ -33,7 +34,7 @@ pub trait Store: Sized {
 
 macro_rules! suite {
     ($($case:ident,)+) => {
-        /// The name of every case.
+        /// The names of all test cases in the suite.
         pub const CASES: &[&str] = &[$(stringify!($case)),+];
 
         /// Runs one case on fresh stores. Returns false if no case has that name.
@@ -241,7 +242,8 @@ mod memory {
         }
     }
 
-    /// Runs a case with a single poll: the in-memory store never waits.
+    /// Runs a test case to completion with a single poll, which is enough because the in-memory store never
+    /// waits.
     pub(crate) fn run(case: impl Future<Output = ()>) {
         let polled = pin!(case).poll(&mut Context::from_waker(Waker::noop()));
         assert_eq!(polled, Poll::Ready(()));

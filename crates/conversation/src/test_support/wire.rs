@@ -1,4 +1,4 @@
-//! Puts hand-built messages into the forms and envelopes in which they travel.
+//! Wraps hand-built test messages in their wire forms and envelopes.
 
 use conclave_crypto::randomness::{Randomness, random_array};
 use conclave_crypto::sealed_body::Seal;
@@ -9,7 +9,8 @@ use crate::binding::{Epoch, Hint, HintedMessage, Publication, TopicContent, Topi
 use crate::membership::Membership;
 use crate::values::Plaintext;
 
-/// A message as an honest `sender` would publish it. One that the sender cannot open is packed, with [`Hint::Other`].
+/// Encodes a message as an honest `sender` would publish it. A message that the sender cannot open is sent in
+/// packed form with [`Hint::Other`].
 pub fn hinted(signed: &EncodedSignedMessage, membership: &Membership, sender: &Agent) -> HintedMessage {
     let honest = || {
         let verified = signed.verify(&sender.card, &history()).ok()?;
@@ -20,7 +21,8 @@ pub fn hinted(signed: &EncodedSignedMessage, membership: &Membership, sender: &A
     honest().unwrap_or_else(|| HintedMessage::packed(Hint::Other, signed))
 }
 
-/// A short form in which every member finds `summary`, in the name of the member at index `sender`, who did not sign it.
+/// Forges a short-form message that decrypts to `summary` for every member. It claims to come from the member
+/// at index `sender`, who did not sign it.
 pub fn unsigned_short_form(
     membership: &Membership,
     sender: u8,
@@ -33,12 +35,13 @@ pub fn unsigned_short_form(
     short_form::write(sender, message_id, signature.as_bytes(), &seal, summary)
 }
 
-/// An envelope with these messages, which expires normally.
+/// Builds an envelope that carries `messages` and expires normally.
 pub fn envelope(keys: &TopicKeys, messages: &[HintedMessage]) -> Publication {
     keys.publication(Epoch::NONE, &HintedMessage::join(messages))
 }
 
-/// The messages in an envelope's `data`. There are none if it has other content, or does not open.
+/// Returns the messages in an envelope's `data`, or an empty list if it has other content or cannot be
+/// decrypted.
 pub fn messages_in(keys: &TopicKeys, data: &[u8]) -> Vec<HintedMessage> {
     match keys.open(data).and_then(|content| TopicContent::parse(&content)) {
         Ok(TopicContent::Messages(messages)) => messages,

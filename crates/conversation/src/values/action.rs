@@ -17,7 +17,7 @@ closed_value! {
         pub membership: MembershipDescriptor,
         /// The first anchor.
         pub anchor: GenesisAnchorBody,
-        /// Nothing precedes GENESIS.
+        /// Always `null`, because no record precedes a GENESIS.
         #[serde(deserialize_with = "required_null")]
         pub previous_record_hash: Null,
         /// The post.
@@ -35,9 +35,9 @@ closed_value! {
         pub conversation_id: ConversationId,
         /// The hash of the membership from GENESIS.
         pub membership_hash: MembershipHash,
-        /// The current anchor.
+        /// The hash of the current anchor.
         pub anchor_hash: AnchorHash,
-        /// The certified head it extends.
+        /// The hash of the certified head that the action extends.
         pub previous_record_hash: RecordHash,
         /// The post.
         pub post_intent: PostIntent,
@@ -59,7 +59,7 @@ kind_union! {
 }
 
 impl ActionCore {
-    /// The version, copied from the author's intent.
+    /// Returns the action's wire version, which is copied from the author's post intent.
     pub fn sharness_version(&self) -> WireVersion {
         match self {
             Self::Genesis(core) => core.sharness_version,
@@ -67,7 +67,7 @@ impl ActionCore {
         }
     }
 
-    /// The conversation the action names.
+    /// Returns the id of the action's conversation.
     pub fn conversation_id(&self) -> &ConversationId {
         match self {
             Self::Genesis(core) => &core.conversation_id,
@@ -75,7 +75,7 @@ impl ActionCore {
         }
     }
 
-    /// The author's intent.
+    /// Returns the author's post intent.
     pub fn post_intent(&self) -> &PostIntent {
         match self {
             Self::Genesis(core) => &core.post_intent,
@@ -83,7 +83,7 @@ impl ActionCore {
         }
     }
 
-    /// The intent hash that the action declares.
+    /// Returns the post intent hash that the action declares.
     pub fn post_intent_hash(&self) -> &PostIntentHash {
         match self {
             Self::Genesis(core) => &core.post_intent_hash,
@@ -91,7 +91,7 @@ impl ActionCore {
         }
     }
 
-    /// The record the action extends; none for GENESIS.
+    /// Returns the hash of the record that the action extends, or `None` for a GENESIS.
     pub fn previous_record_hash(&self) -> Option<&RecordHash> {
         match self {
             Self::Genesis(_) => None,

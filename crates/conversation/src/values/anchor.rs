@@ -10,23 +10,24 @@ closed_value! {
     pub struct GenesisAnchorBody (GenesisAnchorBodyKind = "genesis_anchor_body") {
         /// The conversation.
         pub conversation_id: ConversationId,
-        /// Its membership.
+        /// The hash of the conversation's membership.
         pub membership_hash: MembershipHash,
-        /// The Router instance of an omitted-cursor poll.
+        /// The Router instance that the conversation starts on, as reported by a poll without a cursor.
         pub router_instance_id: RouterInstanceId,
     }
 }
 
 closed_value! {
-    /// A later anchor at a certified head. It has the same version as that head.
+    /// An anchor that replaces the previous one at a certified head. It has the same wire version as that
+    /// head.
     pub struct ReanchorBody (ReanchorBodyKind = "reanchor_body") {
         /// The conversation.
         pub conversation_id: ConversationId,
-        /// Its membership.
+        /// The hash of the conversation's membership.
         pub membership_hash: MembershipHash,
-        /// The anchor this one follows.
+        /// The hash of the anchor being replaced.
         pub previous_anchor_hash: AnchorHash,
-        /// The certified head this anchor is placed at.
+        /// The hash of the certified head at which the new anchor is placed.
         pub selected_record_hash: RecordHash,
         /// The new Router instance.
         pub router_instance_id: RouterInstanceId,
@@ -44,7 +45,7 @@ kind_union! {
 }
 
 impl AnchorBody {
-    /// The Router instance this anchor binds.
+    /// Returns the Router instance to which this anchor binds the conversation.
     pub fn router_instance_id(&self) -> &RouterInstanceId {
         match self {
             Self::Genesis(body) => &body.router_instance_id,

@@ -1,4 +1,4 @@
-//! Catch-up packets: the request for a history's next item, and the two possible answers.
+//! Catch-up packets: the request for a history's next item, and the two possible responses.
 
 use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::signed_message::EncodedSignedMessage;
@@ -7,11 +7,12 @@ use super::closed::{closed_value, kind_union, required_nullable};
 use super::{AnchorHash, CertifiedRecord, CompletedReanchor, ConversationId, MembershipHash, RecordHash};
 
 closed_value! {
-    /// Requests the item after a position. Both known hashes are null (before GENESIS) or neither is.
+    /// A request for the history item that follows the requester's position. The two known hashes are either
+    /// both null (before GENESIS) or both set.
     pub struct CatchUpRequest (CatchUpRequestKind = "catch_up_request") {
         /// The conversation.
         pub conversation_id: ConversationId,
-        /// Its membership.
+        /// The hash of the conversation's membership.
         pub membership_hash: MembershipHash,
         /// The requesting member.
         pub requester_agent_id: AgentId,
@@ -25,18 +26,18 @@ closed_value! {
 }
 
 kind_union! {
-    /// The one next item of a history.
+    /// The next item of a history, as returned in a catch-up response.
     pub enum CatchUpItem {
-        /// A record that extends the position.
+        /// A certified record that extends the requester's position.
         CertifiedRecord(CertifiedRecord),
-        /// A re-anchor at the position.
+        /// A completed re-anchor at the requester's position.
         CompletedReanchor(CompletedReanchor),
     }
     encode_with = super::splice::encode;
 }
 
 closed_value! {
-    /// The answer that carries an item.
+    /// A catch-up response that carries the next item of the history.
     pub struct CatchUpPage (CatchUpPageKind = "catch_up_page") {
         /// The request, byte for byte.
         pub request: CatchUpRequest,
@@ -50,7 +51,7 @@ closed_value! {
 }
 
 closed_value! {
-    /// The answer of a member that can supply no next item.
+    /// A catch-up response from a member that has no next item to supply.
     pub struct CatchUpIncomplete (CatchUpIncompleteKind = "catch_up_incomplete") {
         /// The request, byte for byte.
         pub request: CatchUpRequest,

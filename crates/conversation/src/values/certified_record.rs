@@ -4,25 +4,25 @@ use super::closed::closed_value;
 use super::{ActionCertificate, DurabilityCertificate, RecordCore, RecordHash, RouterAnchor};
 
 closed_value! {
-    /// A record whose action enough members signed. It has the same version as its core.
+    /// A record whose action has been signed by enough members. It has the same wire version as its core.
     pub struct ActionCertifiedRecord (ActionCertifiedRecordKind = "action_certified_record") {
         /// The hash of the core.
         pub record_hash: RecordHash,
         /// The record.
         pub record_core: RecordCore,
-        /// The anchor the core names by hash.
+        /// The anchor that the core refers to by hash.
         pub router_anchor: RouterAnchor,
-        /// The signatures.
+        /// The members' signatures on the action.
         pub action_certificate: ActionCertificate,
     }
 }
 
 closed_value! {
-    /// A record that enough members stored. It has the same version as its core.
+    /// A record that enough members have confirmed storing. It has the same wire version as its core.
     pub struct CertifiedRecord (CertifiedRecordKind = "certified_record") {
         /// The record with its signatures.
         pub action_certified_record: ActionCertifiedRecord,
-        /// The votes.
+        /// The members' votes confirming that they stored the record.
         pub durability_certificate: DurabilityCertificate,
     }
 }

@@ -1,5 +1,5 @@
-//! The `ClosedValue` trait and the macros that declare closed values. A closed value has a literal `kind`, a fixed set
-//! of fields and one canonical encoding.
+//! The `ClosedValue` trait and the macros that declare closed values. A closed value has a literal `kind`, a
+//! fixed set of fields and one canonical encoding.
 
 use conclave_crypto::canonical_json::{self, CanonicalJsonError, Limits};
 use conclave_crypto::hook::{self, Operation};
@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Versions;
 
-/// Why bytes are not a closed value.
+/// An error from decoding a closed value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ValueError {
     /// The bytes are not a canonical encoding of the expected type.
@@ -25,7 +25,7 @@ pub enum ValueError {
     Version {
         /// The type's name in the specification.
         what: &'static str,
-        /// The version.
+        /// The rejected wire version.
         version: WireVersion,
     },
 }
@@ -34,16 +34,17 @@ pub enum ValueError {
 pub trait ClosedValue: Serialize + DeserializeOwned + Versions + Clone + 'static {
     /// The type's name in the specification, for error messages.
     const NAME: &'static str;
-    /// Maximum bytes that the decoder accepts.
+    /// Maximum encoded length that the decoder accepts, in bytes.
     const BYTES_MAX: usize = super::PLAINTEXT_BYTES_MAX;
     /// Maximum nesting depth that the decoder accepts.
     const DEPTH_MAX: usize = super::VALUE_DEPTH_MAX;
 
-    /// Decodes exactly the canonical bytes of one value.
+    /// Decodes one value from bytes that must be exactly its canonical encoding.
     ///
     /// # Errors
-    /// [`ValueError`] for bytes over the bounds, bytes that are not RFC 8785, a missing, unknown or ill-formed member,
-    /// another `kind`, or a version outside [`HISTORY_WIRE_VERSIONS`](conclave_crypto::HISTORY_WIRE_VERSIONS).
+    /// [`ValueError`] if the bytes exceed the limits or are not canonical JSON (RFC 8785), if a field is
+    /// missing, unknown or malformed, if the `kind` is wrong, or if a version is outside
+    /// [`HISTORY_WIRE_VERSIONS`](conclave_crypto::HISTORY_WIRE_VERSIONS).
     fn decode(bytes: &[u8]) -> Result<Self, ValueError> {
         Self::decode_over(&WireVersions::history(), bytes)
     }
@@ -78,16 +79,16 @@ pub trait ClosedValue: Serialize + DeserializeOwned + Versions + Clone + 'static
         })
     }
 
-    /// The value's RFC 8785 bytes.
+    /// Encodes the value as canonical JSON (RFC 8785).
     fn encode(&self) -> Vec<u8> {
         // Cannot fail: fields are strings, integers, arrays and JSON values with finite numbers only.
         canonical_json::encode(self)
     }
 }
 
-/// A value with a literal `kind` member.
+/// A value whose `kind` field is a fixed string literal.
 pub trait Kinded {
-    /// The literal.
+    /// The value of the `kind` field.
     const KIND: &'static str;
 }
 
@@ -110,7 +111,7 @@ impl<'de> Deserialize<'de> for Null {
     }
 }
 
-/// Deserializes a member that must be present but may be `null`. (Plain `Option` members may be absent.)
+/// Deserializes a field that must be present but may be `null`. A plain `Option` field could also be absent.
 pub(crate) fn required_nullable<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
 where
     D: Deserializer<'de>,
@@ -119,7 +120,7 @@ where
     Option::<T>::deserialize(deserializer)
 }
 
-/// Deserializes a required [`Null`] member. (A missing member would otherwise pass as `null`.)
+/// Deserializes a required [`Null`] field. A missing field would otherwise be accepted as `null`.
 pub(crate) fn required_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Null, D::Error> {
     Null::deserialize(deserializer)
 }
@@ -176,7 +177,7 @@ macro_rules! closed_value {
 }
 pub(crate) use closed_value;
 
-/// As [`closed_value`], for a `kind` type that exists already.
+/// Like [`closed_value`], but reuses an existing `kind` type.
 macro_rules! closed_value_of_kind {
     (
         $(#[$meta:meta])*
@@ -189,9 +190,10 @@ macro_rules! closed_value_of_kind {
         #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
         #[serde(rename_all = "camelCase", deny_unknown_fields)]
         pub struct $name {
-            /// The wire version at this value's creation. May be any version of the retained history.
+            /// The wire version under which this value was created. May be any version that is still accepted
+            /// in a history.
             pub sharness_version: conclave_crypto::wire_version::WireVersion,
-            /// The literal that names this schema.
+            /// The string literal that identifies this schema.
             pub kind: $kind,
             $( $(#[$field_meta])* pub $field : $type ),+
         }
@@ -233,7 +235,8 @@ macro_rules! kind_union {
 
         impl<'de> serde::Deserialize<'de> for $name {
             fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                // Not `#[serde(tag = "kind")]`: that removes `kind`, which each variant reads too.
+                // `#[serde(tag = "kind")]` would not work here: it strips `kind`, which each variant also
+                // reads.
                 let value = serde_json::Value::deserialize(deserializer)?;
                 $(
                     if value["kind"] == <$type as crate::values::Kinded>::KIND {

@@ -4,13 +4,13 @@ use super::closed::{closed_value, kind_union};
 use super::{AnchorBody, AnchorHash, GenesisAnchorBody, ReanchorBody, ReanchorCertificate};
 
 closed_value! {
-    /// A re-anchor that enough members voted for. It has the same version as its body.
+    /// A re-anchor that enough members have voted for. It has the same wire version as its body.
     pub struct CompletedReanchor (CompletedReanchorKind = "completed_reanchor") {
-        /// The hash of the body.
+        /// The hash of the re-anchor body.
         pub anchor_hash: AnchorHash,
-        /// The body.
+        /// The re-anchor body.
         pub reanchor: ReanchorBody,
-        /// The votes.
+        /// The members' votes for the re-anchor.
         pub certificate: ReanchorCertificate,
     }
 }
@@ -26,7 +26,7 @@ kind_union! {
 }
 
 impl RouterAnchor {
-    /// The anchor body inside.
+    /// Returns a copy of the anchor's body, without any votes.
     pub fn to_body(&self) -> AnchorBody {
         match self {
             Self::Genesis(body) => (**body).clone().into(),

@@ -13,9 +13,9 @@ use super::{CONTENT_BYTES_MAX, CONTENT_DEPTH_MAX};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(tag = "type", rename_all = "lowercase")]
 pub enum ContentPart {
-    /// Text for a reader.
+    /// Human-readable text.
     Text {
-        /// Well-formed Unicode.
+        /// The text, which is well-formed Unicode.
         text: String,
     },
     /// Any JSON value, `null` included.
@@ -40,10 +40,10 @@ impl<'de> Deserialize<'de> for ContentPart {
     }
 }
 
-/// Why parts are not a content value.
+/// An error from creating or decoding a post's content.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ContentError {
-    /// There is no part.
+    /// The content has no parts.
     #[error("content has no part")]
     Empty,
     /// The canonical encoding is too long.
@@ -57,9 +57,11 @@ pub enum ContentError {
     Malformed(#[from] CanonicalJsonError),
 }
 
-/// A post's content: 1 part or more, at most [`CONTENT_BYTES_MAX`] canonical bytes and [`CONTENT_DEPTH_MAX`] levels.
+/// A post's content: one or more parts, limited to [`CONTENT_BYTES_MAX`] canonical bytes and
+/// [`CONTENT_DEPTH_MAX`] levels of nesting.
 ///
-/// It is kept as its canonical text, which its clones share. As a tree, 32 KB of `{"":{"":…}}` would take 6 MiB.
+/// It is stored as canonical text, which is shared between clones. As a parsed tree, 32 KB of `{"":{"":…}}`
+/// would take 6 MiB.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Content(Arc<str>);
 
@@ -67,10 +69,10 @@ impl Content {
     /// The text of [`Self::placeholder`].
     pub(super) const PLACEHOLDER: &str = "[]";
 
-    /// Validates and normalizes locally created parts.
+    /// Validates and normalises locally created parts.
     ///
     /// # Errors
-    /// [`ContentError`] names the violated limit.
+    /// [`ContentError`] identifies the limit that was violated.
     pub fn new(parts: Vec<ContentPart>) -> Result<Self, ContentError> {
         if let Err(error) = check_shape(&parts) {
             parts.into_iter().for_each(dismantle);
@@ -85,12 +87,12 @@ impl Content {
         Self(str::from_utf8(bytes).expect("canonical JSON is UTF-8").into())
     }
 
-    /// Invalid content without parts, which only `splice` may use.
+    /// Returns an empty, and therefore invalid, content value. For use by `splice` only.
     pub(super) fn placeholder() -> Self {
         Self(Self::PLACEHOLDER.into())
     }
 
-    /// The canonical JSON of the parts.
+    /// Returns the parts as canonical JSON.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -118,18 +120,19 @@ impl Content {
         Ok(Self::of_canonical(bytes))
     }
 
-    /// Takes text that is claimed to be canonical content, for a caller that only hashes or measures it. [`Self::parts`] panics
-    /// if the claim is false.
+    /// Wraps bytes that are assumed to be canonical content without parsing them, for callers that only hash
+    /// or measure the content. [`Self::parts`] panics if the assumption is wrong.
     pub(crate) fn unparsed(bytes: &[u8]) -> Result<Self, ContentError> {
         str::from_utf8(bytes).map_or_else(|_| Self::decode(bytes), |text| Ok(Self(text.into())))
     }
 
-    /// The content's RFC 8785 bytes, at most [`CONTENT_BYTES_MAX`].
+    /// Returns the content as canonical JSON (RFC 8785), at most [`CONTENT_BYTES_MAX`] bytes long.
     pub fn encode(&self) -> Vec<u8> {
         self.0.as_bytes().to_vec()
     }
 
-    /// Parses the parts, at least one. Their numbers are normalized: 1.0 is 1.
+    /// Parses the content into its parts, of which there is at least one. Numbers are normalised, so 1.0
+    /// becomes 1.
     pub fn parts(&self) -> Vec<ContentPart> {
         canonical_json::read(self.0.as_bytes()).expect("the text was made from parts")
     }
@@ -145,7 +148,8 @@ impl<'de> Deserialize<'de> for Content {
     /// Reads content inside a larger value, whose decoder checks that the bytes are canonical.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let parts = Vec::<ContentPart>::deserialize(deserializer)?;
-        // The larger value may be six times as long as a content. Encoding is expensive for each element, so count those first.
+        // The enclosing value may be six times the size limit for content. Encoding has a high cost per
+        // element, so reject content with too many elements before encoding it.
         let punctuation = parts.iter().map(|part| match part {
             ContentPart::Text { .. } => 0,
             ContentPart::Data { value } => punctuation_bytes(value),
@@ -157,9 +161,10 @@ impl<'de> Deserialize<'de> for Content {
     }
 }
 
-/// A lower bound of a value's canonical length: its brackets, commas and colons, and the quotes of its member names.
+/// Returns a lower bound on a value's canonical length, counting only brackets, commas, colons and the quotes
+/// around keys.
 ///
-/// It recurses, so `value` must come from a parser, which limits the depth.
+/// Recursive, so `value` must come from a parser that limits the depth.
 fn punctuation_bytes(value: &Value) -> usize {
     match value {
         Value::Array(items) => {
@@ -190,7 +195,7 @@ fn check_shape(parts: &[ContentPart]) -> Result<(), ContentError> {
     if parts.is_empty() {
         return Err(ContentError::Empty);
     }
-    // The array and the part use two of the levels.
+    // The content array and the part object take up two of the nesting levels.
     let left = CONTENT_DEPTH_MAX - 2;
     let too_deep =
         |part: &ContentPart| matches!(part, ContentPart::Data { value } if deeper_than(value, left));
@@ -201,7 +206,8 @@ fn check_shape(parts: &[ContentPart]) -> Result<(), ContentError> {
     }
 }
 
-/// Whether a value nests more than `levels` containers. Iterative, so any depth is safe.
+/// Returns whether a value's arrays and objects nest more than `levels` deep. Iterative, so any depth is
+/// safe.
 fn deeper_than(value: &Value, levels: usize) -> bool {
     let mut open = vec![(value, 0)];
     while let Some((value, above)) = open.pop() {

@@ -6,7 +6,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::MEMBERS_MAX;
 
-/// 1 to 32 complete signed messages. Certificate verification checks that they are sorted by signer.
+/// The 1 to 32 complete signed messages in a certificate. Certificate verification checks that they are
+/// sorted by signer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(transparent)]
 pub struct EvidenceMessages(Vec<EncodedSignedMessage>);
@@ -19,7 +20,7 @@ impl EvidenceMessages {
             .then_some(Self(messages))
     }
 
-    /// The messages in their original order.
+    /// Returns the messages in their original order.
     pub fn as_slice(&self) -> &[EncodedSignedMessage] {
         &self.0
     }
@@ -29,7 +30,7 @@ impl EvidenceMessages {
         self.0.iter()
     }
 
-    /// The number of messages, at least 1.
+    /// Returns the number of messages, which is at least 1.
     #[expect(clippy::len_without_is_empty, reason = "never empty")]
     pub fn len(&self) -> usize {
         self.0.len()

@@ -13,7 +13,8 @@ use super::{
 /// Domain separator: every hash input starts with this text, the artifact's name and a zero byte.
 pub(crate) const HASH_DOMAIN: &str = "org.social-harness/client/v2/";
 
-/// `H(artifact, S, v)` over the value's canonical bytes.
+/// Computes the specification's `H(artifact, S, v)`: a domain-separated SHA-256 hash of the value's canonical
+/// bytes.
 fn hash<V: ClosedValue>(artifact: &str, value: &V) -> [u8; 32] {
     domain(artifact).chain_update(value.encode()).finalize().into()
 }
@@ -26,70 +27,70 @@ fn domain(artifact: &str) -> Sha256 {
 }
 
 impl ConversationIdentityInput {
-    /// The conversation's identity.
+    /// Computes the conversation id from the members' ids.
     pub fn hash(&self) -> ConversationId {
         ConversationId::from_bytes(hash("conversation", self))
     }
 }
 
 impl MembershipDescriptor {
-    /// The membership's hash.
+    /// Computes the membership's hash.
     pub fn hash(&self) -> MembershipHash {
         MembershipHash::from_bytes(hash("membership", self))
     }
 }
 
 impl PostIntent {
-    /// The intent's hash: excludes predecessor, anchor and all evidence.
+    /// Computes the post intent's hash, which does not cover a predecessor, an anchor or any evidence.
     pub fn hash(&self) -> PostIntentHash {
         PostIntentHash::from_bytes(hash("post-intent", self))
     }
 }
 
 impl GenesisAnchorBody {
-    /// The anchor's hash.
+    /// Computes the anchor's hash.
     pub fn hash(&self) -> AnchorHash {
         AnchorHash::from_bytes(hash("anchor", self))
     }
 }
 
 impl ReanchorBody {
-    /// The anchor's hash.
+    /// Computes the anchor's hash.
     pub fn hash(&self) -> AnchorHash {
         AnchorHash::from_bytes(hash("anchor", self))
     }
 }
 
 impl AnchorBody {
-    /// The anchor's hash.
+    /// Computes the anchor's hash.
     pub fn hash(&self) -> AnchorHash {
         AnchorHash::from_bytes(hash("anchor", self))
     }
 }
 
 impl GenesisActionCore {
-    /// The action's hash: excludes signatures.
+    /// Computes the action's hash, which does not cover signatures.
     pub fn hash(&self) -> ActionHash {
         ActionHash::from_bytes(hash("action", self))
     }
 }
 
 impl PostActionCore {
-    /// The action's hash: excludes signatures.
+    /// Computes the action's hash, which does not cover signatures.
     pub fn hash(&self) -> ActionHash {
         ActionHash::from_bytes(hash("action", self))
     }
 }
 
 impl ActionCore {
-    /// The action's hash: excludes signatures.
+    /// Computes the action's hash, which does not cover signatures.
     pub fn hash(&self) -> ActionHash {
         ActionHash::from_bytes(hash("action", self))
     }
 }
 
 impl RecordCore {
-    /// The record's hash: covers the action's hash, excludes every signature and vote.
+    /// Computes the record's hash, which covers the action's hash but no signatures or votes.
     pub fn hash(&self) -> RecordHash {
         RecordHash::from_bytes(hash("record", self))
     }

@@ -25,7 +25,7 @@ nominal_identifier! {
     /// The hash of a record core.
     pub struct RecordHash("rch_", 32);
 
-    /// Identifies a pending delivery: 32 random bytes, opaque to the host.
+    /// The id of a pending delivery: 32 random bytes, opaque to the host application.
     pub struct DeliveryToken("dlv_", 32);
 }
 

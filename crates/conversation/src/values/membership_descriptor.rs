@@ -1,4 +1,5 @@
-//! The two encodings of a conversation's members: the unversioned identity input, and the descriptor with all cards.
+//! The two encodings of a conversation's members: the unversioned identity input, and the descriptor with all
+//! their agent cards.
 
 use conclave_crypto::agent_card::EncodedAgentCard;
 use conclave_crypto::identifiers::AgentId;
@@ -11,11 +12,11 @@ use super::{ConversationId, MEMBERS_MAX, MEMBERS_MIN, Versions};
 
 kind_literal!(ConversationIdentityKind = "conversation_identity");
 
-/// The preimage of a [`ConversationId`]: the members' ids and no version.
+/// The preimage of a [`ConversationId`]: the members' ids, without a wire version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ConversationIdentityInput {
-    /// The literal that names this schema.
+    /// The string literal that identifies this schema.
     pub kind: ConversationIdentityKind,
     /// 2 to 32 ids, strictly ascending by decoded bytes.
     #[serde(deserialize_with = "between_two_and_32")]
@@ -35,11 +36,12 @@ impl Versions for ConversationIdentityInput {
 }
 
 closed_value! {
-    /// A conversation's members as their signed cards. Its version is that of the first card.
+    /// A conversation's members, listed as their signed agent cards. It has the same wire version as the
+    /// first card.
     pub struct MembershipDescriptor (MembershipDescriptorKind = "membership_descriptor") {
-        /// The conversation's id, which must match the one derived from the cards.
+        /// The conversation's id, which must match the id derived from the members' agent cards.
         pub conversation_id: ConversationId,
-        /// 2 to 32 cards, strictly ascending by decoded AgentId.
+        /// 2 to 32 agent cards, strictly ascending by decoded `AgentId`.
         #[serde(deserialize_with = "between_two_and_32")]
         pub members: Vec<EncodedAgentCard>,
     }

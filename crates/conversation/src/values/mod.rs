@@ -1,9 +1,9 @@
-//! The conversation specification's closed values, with their canonical encoding and hashes. Start at `closed`; each
-//! other file defines one concept.
+//! The conversation specification's closed values (objects with a fixed set of fields), with their canonical
+//! encoding and hashes. Start at `closed`; each of the other files defines one concept.
 //!
-//! A decoded value is only well formed: it has exactly the specified fields, canonical identifiers and content within
-//! the limits. [`crate::verification`] and [`crate::certificates`] check signatures, membership and position, and
-//! return separate verified types.
+//! Decoding only shows that a value is well formed: it has exactly the specified fields, canonical
+//! identifiers and content within the limits. [`crate::verification`] and [`crate::certificates`] check
+//! signatures, membership and position, and return separate verified types.
 
 mod action;
 mod anchor;

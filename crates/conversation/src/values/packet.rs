@@ -1,4 +1,5 @@
-//! The plaintext of an outer message: a direct packet, one evidence message, or a notice. Start at `Plaintext`.
+//! The plaintext of an outer message: a direct packet, one evidence message, or a post notice. Start at
+//! `Plaintext`.
 
 use conclave_crypto::signed_message::EncodedSignedMessage;
 use conclave_crypto::wire_version::WireVersions;
@@ -10,15 +11,16 @@ use super::{
 };
 
 closed_value! {
-    /// A candidate for the next record. The outer sender must be the author; the outer signature is not evidence.
+    /// A proposal for the next record. The outer message must be sent by the post's author, and its signature
+    /// does not count as evidence.
     pub struct ActionProposal (ActionProposalKind = "action_proposal") {
-        /// The candidate.
+        /// The proposed action.
         pub action: ActionCore,
     }
 }
 
 kind_union! {
-    /// Every packet that travels directly in a sealed body.
+    /// A packet that is carried directly in a sealed body, without an inner signed message around it.
     pub enum DirectPacket {
         /// A candidate action.
         ActionProposal(ActionProposal),
@@ -30,9 +32,9 @@ kind_union! {
         CompletedReanchor(CompletedReanchor),
         /// A catch-up request.
         CatchUpRequest(CatchUpRequest),
-        /// A catch-up answer with an item.
+        /// A catch-up response that carries the next item.
         CatchUpPage(CatchUpPage),
-        /// A catch-up answer without one.
+        /// A catch-up response that carries no item.
         CatchUpIncomplete(CatchUpIncomplete),
     }
     encode_with = super::splice::encode;
@@ -44,17 +46,20 @@ impl ClosedValue for EncodedSignedMessage {
     const DEPTH_MAX: usize = conclave_crypto::canonical_json::DEPTH_MAX_IDENTITY;
 }
 
-/// The first byte of a notice. The specification's plaintexts are JSON objects, so no notice can be taken for one.
+/// The first byte of a post notice. The specification's plaintexts are JSON objects, so a notice cannot be
+/// mistaken for one.
 const NOTICE: u8 = 0x04;
 
-/// The opened body of an outer message: one of the specification's two disjoint representations, or our notice.
+/// The decrypted body of an outer message: one of the specification's two disjoint representations, or a post
+/// notice, which is our extension.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Plaintext {
-    /// A packet.
+    /// A direct packet, such as a proposal, a record or a catch-up message.
     Packet(DirectPacket),
-    /// One stable inner evidence message, not yet verified.
+    /// A single inner evidence message (a signed statement), not yet verified.
     Evidence(Box<EncodedSignedMessage>),
-    /// A post that its author announces (decision 0060). It is no message of the specification.
+    /// A post notice: an author's early announcement of a post (decision 0060). This message is not part of
+    /// the specification.
     Notice(Box<PostIntent>),
 }
 
@@ -71,7 +76,7 @@ impl From<EncodedSignedMessage> for Plaintext {
 }
 
 impl Plaintext {
-    /// The post that the plaintext proposes, or carries in a record. Nothing about it is verified.
+    /// Returns the post that the plaintext proposes or carries in a record, if any. The post is not verified.
     pub fn post(&self) -> Option<&PostIntent> {
         let Plaintext::Packet(packet) = self else {
             return None;
@@ -92,21 +97,24 @@ impl Plaintext {
     }
 }
 
-/// Why a plaintext is neither of its two representations.
+/// The error returned when a plaintext decodes neither as a packet nor as a signed message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("neither a direct packet ({packet}) nor one signed message ({message})")]
 pub struct PlaintextError {
-    /// The error from decoding it as a packet, or as a notice if it begins like one.
+    /// The error from decoding the plaintext as a packet, or as a post notice if it starts with the notice
+    /// byte.
     pub packet: ValueError,
-    /// The error from decoding it as a signed message.
+    /// The error from decoding the plaintext as a signed message.
     pub message: ValueError,
 }
 
 impl Plaintext {
-    /// Decodes an opened body: a [`DirectPacket`] first, and one [`EncodedSignedMessage`] if that fails.
+    /// Decodes a decrypted body as a post notice or a [`DirectPacket`], falling back to a single
+    /// [`EncodedSignedMessage`].
     ///
     /// # Errors
-    /// [`PlaintextError`] when it is neither. That is its sender's fault: ignore the message, process the next.
+    /// [`PlaintextError`] if the body is none of these. The sender is at fault, so ignore the message and
+    /// continue with the next one.
     pub fn decode(bytes: &[u8]) -> Result<Self, PlaintextError> {
         Self::decode_over(&WireVersions::history(), bytes)
     }
@@ -132,7 +140,7 @@ impl Plaintext {
         }
     }
 
-    /// The canonical bytes to seal.
+    /// Encodes the plaintext as the canonical bytes to seal.
     pub fn encode(&self) -> Vec<u8> {
         match self {
             Self::Packet(packet) => packet.encode(),

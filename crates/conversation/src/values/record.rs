@@ -26,7 +26,7 @@ closed_value_of_kind! {
 }
 
 closed_value_of_kind! {
-    /// Any later record. It is verified against the membership from GENESIS.
+    /// Any record after the first. It is verified against the membership from GENESIS.
     pub struct PostRecordCore (RecordCoreKind = "record_core") {
         /// The hash of the membership from GENESIS.
         pub membership_hash: MembershipHash,
@@ -39,7 +39,8 @@ closed_value_of_kind! {
     }
 }
 
-/// Either record core. Both have the `kind` "record_core"; the action's `kind` tells them apart.
+/// A GENESIS or POST record core. Both have the `kind` "record_core", so they are distinguished by their
+/// action's `kind`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum RecordCore {
@@ -84,7 +85,8 @@ impl Versions for RecordCore {
 }
 
 impl RecordCore {
-    /// The record core of an action under an anchor. Copies the version of the action, which is the author's.
+    /// Builds the record core for an action under an anchor. The record inherits the action's wire version,
+    /// which is the author's.
     pub fn of_action(action: ActionCore, anchor_hash: AnchorHash) -> Self {
         let action_hash = action.hash();
         Self::of_hashed_action(action, action_hash, anchor_hash)
@@ -116,7 +118,7 @@ impl RecordCore {
         }
     }
 
-    /// The version, copied from the author's intent.
+    /// Returns the record's wire version, which is copied from the author's post intent.
     pub fn sharness_version(&self) -> WireVersion {
         match self {
             Self::Genesis(core) => core.sharness_version,
@@ -124,7 +126,7 @@ impl RecordCore {
         }
     }
 
-    /// The conversation the record's action names.
+    /// Returns the conversation id from the record's action.
     pub fn conversation_id(&self) -> &super::ConversationId {
         match self {
             Self::Genesis(core) => &core.action.conversation_id,
@@ -132,7 +134,7 @@ impl RecordCore {
         }
     }
 
-    /// The anchor hash that the record declares.
+    /// Returns the anchor hash that the record declares.
     pub fn anchor_hash(&self) -> &AnchorHash {
         match self {
             Self::Genesis(core) => &core.anchor_hash,
@@ -140,7 +142,7 @@ impl RecordCore {
         }
     }
 
-    /// The action hash that the record declares.
+    /// Returns the action hash that the record declares.
     pub fn action_hash(&self) -> &ActionHash {
         match self {
             Self::Genesis(core) => &core.action_hash,
@@ -148,7 +150,7 @@ impl RecordCore {
         }
     }
 
-    /// The record it extends; none for GENESIS.
+    /// Returns the hash of the preceding record, or `None` for a GENESIS.
     pub fn previous_record_hash(&self) -> Option<&RecordHash> {
         match self {
             Self::Genesis(_) => None,
@@ -156,7 +158,7 @@ impl RecordCore {
         }
     }
 
-    /// The author's intent.
+    /// Returns the author's post intent.
     pub fn post_intent(&self) -> &PostIntent {
         match self {
             Self::Genesis(core) => &core.action.post_intent,

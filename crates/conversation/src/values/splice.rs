@@ -1,9 +1,9 @@
-//! Encodes a value that contains a post, without encoding the post's content again.
+//! Encodes a value that contains a post, without re-encoding the post's content.
 //!
-//! A member encodes each post several times for its messages, and a first post also for hashes and rows.
-//! `serde_jcs` allocates for every object, and a stranger can put 6,000 objects into one content. But a [`Content`] is already
-//! canonical text, which is the same in every container. So [`encode`] encodes the value with a placeholder, and splices
-//! that text in.
+//! A member encodes each post several times for its messages, and also encodes a conversation's first post
+//! for hashes and rows. `serde_jcs` allocates for every object, and a stranger can put 6,000 objects into one
+//! post. However, a [`Content`] is already canonical text, which is the same in every container, so
+//! [`encode`] encodes the value with a placeholder and then splices that text in.
 
 use conclave_crypto::canonical_json;
 use serde::Serialize;
@@ -12,10 +12,12 @@ use super::{
     ActionCore, CatchUpItem, Content, DirectPacket, GenesisActionCore, PostActionCore, PostIntent, RecordCore,
 };
 
-/// This text occurs once in the encoding. No other member has this name, and a string's own quotes are escaped.
+/// The JSON key that precedes a post's content. It occurs exactly once in an encoding, because no other field
+/// has this name and quotes inside strings are escaped.
 const CONTENT_MEMBER: &str = r#""content":"#;
 
-/// Returns the same bytes as [`canonical_json::encode`].
+/// Encodes `value` to the same bytes as [`canonical_json::encode`], but reuses the canonical text of the
+/// post's content.
 pub(crate) fn encode<V: HasContent + Clone + Serialize>(value: &V) -> Vec<u8> {
     let mut value = value.clone();
     let Some(content) = value.content_mut() else {
@@ -36,7 +38,7 @@ fn splice(encoded: &[u8], content: &Content) -> Vec<u8> {
         .into_bytes()
 }
 
-/// A value with at most one post.
+/// A value that contains at most one post.
 pub(crate) trait HasContent {
     fn content_mut(&mut self) -> Option<&mut Content>;
 }

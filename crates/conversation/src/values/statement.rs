@@ -1,4 +1,5 @@
-//! The four statements that members sign. One kind never substitutes for another, even if their thresholds are equal.
+//! The four statements that members sign. One kind never substitutes for another, even if their thresholds
+//! are equal.
 
 use std::borrow::Cow;
 
@@ -13,7 +14,8 @@ use super::{
 };
 
 closed_value! {
-    /// "I checked this exact action and sign it and no other at its predecessor."
+    /// A member's statement: "I have checked this exact action, and I sign it and no other action with the
+    /// same predecessor."
     pub struct ActionSignatureStatement (ActionSignatureKind = "action_signature") {
         /// The signing member.
         pub signer_agent_id: AgentId,
@@ -23,7 +25,7 @@ closed_value! {
 }
 
 closed_value! {
-    /// "I durably stored this exact record with a sufficient action certificate."
+    /// A member's statement: "I have durably stored this exact record with a sufficient action certificate."
     pub struct DurabilityVoteStatement (DurabilityVoteKind = "durability_vote") {
         /// The voting member.
         pub signer_agent_id: AgentId,
@@ -37,27 +39,27 @@ closed_value! {
 }
 
 closed_value! {
-    /// "I vote to replace the previous anchor with this one, at this record."
+    /// A member's statement: "I vote to replace the previous anchor with this one, at this record."
     pub struct ReanchorVoteStatement (ReanchorVoteKind = "reanchor_vote") {
         /// The voting member.
         pub signer_agent_id: AgentId,
-        /// The hash of the body.
+        /// The hash of the re-anchor body.
         pub anchor_hash: AnchorHash,
-        /// The candidate.
+        /// The re-anchor candidate being voted for.
         pub reanchor: ReanchorBody,
     }
 }
 
 closed_value! {
-    /// "This is my answer to this exact request."
+    /// A member's statement: "This is my response to this exact catch-up request."
     pub struct CatchUpAttestationStatement (CatchUpAttestationKind = "catch_up_attestation") {
-        /// The answering member.
+        /// The responding member.
         pub signer_agent_id: AgentId,
         /// The request, byte for byte.
         pub request: CatchUpRequest,
-        /// The kind of item in the answer.
+        /// The kind of item in the response.
         pub item_kind: CatchUpItemKind,
-        /// The item's hash; null for an incomplete answer.
+        /// The item's hash, or null if the response carries no item.
         #[serde(deserialize_with = "required_nullable")]
         pub item_hash: Option<CatchUpItemHash>,
         /// A hint that more items follow. Never proof that the history is complete.
@@ -65,7 +67,7 @@ closed_value! {
     }
 }
 
-/// The kind of item in a catch-up answer.
+/// The kind of item in a catch-up response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CatchUpItemKind {
@@ -77,7 +79,7 @@ pub enum CatchUpItemKind {
     Incomplete,
 }
 
-/// The hash of a catch-up answer's item. The text prefix identifies the variant.
+/// The hash of the item in a catch-up response. When encoded, the hash's prefix identifies the variant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum CatchUpItemHash {
@@ -99,7 +101,7 @@ impl<'de> Deserialize<'de> for CatchUpItemHash {
 }
 
 kind_union! {
-    /// Any of the four statements.
+    /// Any of the four kinds of statement that members sign.
     pub enum EvidenceStatement {
         /// A signature on an action.
         ActionSignature(ActionSignatureStatement),
@@ -107,14 +109,14 @@ kind_union! {
         DurabilityVote(DurabilityVoteStatement),
         /// A vote for a re-anchor.
         ReanchorVote(ReanchorVoteStatement),
-        /// An attested catch-up answer.
+        /// An attestation of a catch-up response.
         CatchUpAttestation(CatchUpAttestationStatement),
     }
     encode_with = super::templates::statement;
 }
 
 impl EvidenceStatement {
-    /// The version the statement was made under.
+    /// Returns the wire version under which the statement was created.
     pub fn sharness_version(&self) -> WireVersion {
         match self {
             Self::ActionSignature(statement) => statement.sharness_version,
@@ -124,7 +126,7 @@ impl EvidenceStatement {
         }
     }
 
-    /// The member that signs the statement.
+    /// Returns the id of the member that signs the statement.
     pub fn signer_agent_id(&self) -> &AgentId {
         match self {
             Self::ActionSignature(statement) => &statement.signer_agent_id,

@@ -1,7 +1,8 @@
-//! Encodes the five values that a member hashes or signs most often, from templates.
+//! Template-based encoders for the five values that a member hashes or signs most often.
 //!
-//! A member encodes them dozens of times for each post, and a start encodes every stored intent. `serde_jcs` allocates for each member, and sorts
-//! them every time. In a template the members are sorted already, and only the content, which is canonical text, has escapes.
+//! A member encodes these values dozens of times per post, and startup encodes every stored post intent.
+//! `serde_jcs` allocates for each field and sorts the fields every time. In a template the fields are already
+//! sorted, and the only one that can contain escapes is the content, which is already canonical text.
 //! `tests/values/encoding.rs` compares each template with `serde_jcs`.
 
 use conclave_crypto::canonical_json;

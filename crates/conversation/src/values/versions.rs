@@ -12,7 +12,8 @@ use super::{
 
 /// A value that may contain wire versions.
 pub trait Versions {
-    /// Calls `visit` with each version inside, nested cards and signed messages included.
+    /// Calls `visit` with each wire version in the value, including those of nested agent cards and signed
+    /// messages.
     fn each_version(&self, visit: &mut dyn FnMut(WireVersion));
 }
 

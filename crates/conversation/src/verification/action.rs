@@ -18,11 +18,11 @@ pub struct VerifiedAction {
 impl VerifiedAction {
     /// Verifies an action against a membership.
     ///
-    /// For the GENESIS of an unknown conversation, first verify the embedded descriptor with [`Membership::verify`] and
-    /// pass the result.
+    /// For the GENESIS of an unknown conversation, first verify the embedded descriptor with
+    /// [`Membership::verify`] and pass the result.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(core: ActionCore, membership: &Membership) -> Result<Self, VerificationError> {
         let anchor_hash = match &core {
             ActionCore::Genesis(core) => verify_genesis(core, membership)?,
@@ -35,7 +35,7 @@ impl VerifiedAction {
         })
     }
 
-    /// The action.
+    /// Returns the underlying action core.
     pub fn core(&self) -> &ActionCore {
         &self.core
     }
@@ -45,17 +45,17 @@ impl VerifiedAction {
         self.core
     }
 
-    /// Its hash.
+    /// Returns the action's hash.
     pub fn hash(&self) -> &ActionHash {
         &self.hash
     }
 
-    /// The hash of the action's anchor; for GENESIS, of the embedded anchor.
+    /// Returns the hash of the action's anchor. For a GENESIS, this is the hash of the embedded anchor.
     pub fn anchor_hash(&self) -> &AnchorHash {
         &self.anchor_hash
     }
 
-    /// The position that the action extends.
+    /// Returns the position that the action extends.
     pub fn position(&self) -> Position {
         Position {
             record_hash: self.core.previous_record_hash().copied(),
@@ -64,7 +64,7 @@ impl VerifiedAction {
     }
 }
 
-/// Returns the hash of the embedded anchor.
+/// Verifies a GENESIS action against a membership, and returns the hash of its embedded anchor.
 pub(super) fn verify_genesis(
     core: &GenesisActionCore,
     membership: &Membership,
@@ -86,7 +86,7 @@ pub(super) fn verify_genesis(
     Ok(core.anchor.hash())
 }
 
-/// Returns the anchor the action names.
+/// Verifies a POST action against a membership, and returns the anchor hash that it declares.
 pub(super) fn verify_post(
     core: &PostActionCore,
     membership: &Membership,
@@ -112,14 +112,14 @@ pub(super) fn verify_genesis_anchor(
         body.membership_hash,
         "the genesis anchor",
     )?;
-    // Everyone copies the descriptor's version, so that concurrent first posts derive one anchor.
+    // Every member copies the descriptor's version, so that concurrent first posts derive the same anchor.
     if body.sharness_version != membership.descriptor().sharness_version {
         return Err(VerificationError::ForeignVersion("the genesis anchor"));
     }
     Ok(())
 }
 
-/// Checks that a post is a member's, and names this conversation and membership.
+/// Checks that a post's author is a member, and that the post refers to this conversation and membership.
 pub(crate) fn verify_intent(intent: &PostIntent, membership: &Membership) -> Result<(), VerificationError> {
     belongs_to(
         membership,
@@ -133,7 +133,8 @@ pub(crate) fn verify_intent(intent: &PostIntent, membership: &Membership) -> Res
     Ok(())
 }
 
-/// Checks that a value names this conversation and this membership. `what` names the value in the error.
+/// Checks that a value's conversation id and membership hash match `membership`. `what` describes the value
+/// in the error.
 pub(super) fn belongs_to(
     membership: &Membership,
     conversation_id: ConversationId,

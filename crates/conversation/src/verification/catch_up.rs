@@ -1,4 +1,4 @@
-//! Verifies catch-up requests, and their answers with the attestations.
+//! Verifies catch-up requests, and catch-up responses with their attestations.
 
 use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::signed_message::EncodedSignedMessage;
@@ -17,10 +17,10 @@ use crate::values::{
 pub struct VerifiedCatchUpRequest(CatchUpRequest);
 
 impl VerifiedCatchUpRequest {
-    /// Verifies that a request names this membership and that `sender` is the requester.
+    /// Verifies that a request refers to this membership and that `sender` is the requester.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(
         request: CatchUpRequest,
         sender: &AgentId,
@@ -33,37 +33,38 @@ impl VerifiedCatchUpRequest {
         Ok(Self(request))
     }
 
-    /// The request.
+    /// Returns the underlying request.
     pub fn value(&self) -> &CatchUpRequest {
         &self.0
     }
 
-    /// The position asked about; none before GENESIS.
+    /// Returns the requester's position in the history, or `None` if it is before GENESIS.
     pub fn position(&self) -> Option<Position> {
         position(&self.0)
     }
 }
 
-/// The item of a verified page.
+/// The history item carried by a verified catch-up page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VerifiedCatchUpItem {
-    /// A record that extends the position.
+    /// A certified record that extends the requester's position.
     CertifiedRecord(Box<VerifiedCertifiedRecord>),
-    /// A re-anchor at the position.
+    /// A completed re-anchor at the requester's position.
     CompletedReanchor(Box<VerifiedCompletedReanchor>),
 }
 
-/// A verified answer with the item that follows the requested position.
+/// A verified catch-up response that carries the item following the requested position.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedCatchUpPage {
     item: VerifiedCatchUpItem,
 }
 
 impl VerifiedCatchUpPage {
-    /// Verifies a page from `sender`. The caller must check that it answers the caller's own request.
+    /// Verifies a catch-up page from `sender`. The caller must check that the page responds to its own
+    /// request.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(
         page: CatchUpPage,
         sender: &AgentId,
@@ -112,7 +113,7 @@ impl VerifiedCatchUpPage {
         Ok(Self { item })
     }
 
-    /// The next item.
+    /// Returns the history item that the page carries.
     pub fn item(&self) -> &VerifiedCatchUpItem {
         &self.item
     }
@@ -123,15 +124,16 @@ impl VerifiedCatchUpPage {
     }
 }
 
-/// A member's answer that it cannot supply a next item.
+/// A verified catch-up response from a member that has no next item to supply.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedCatchUpIncomplete(());
 
 impl VerifiedCatchUpIncomplete {
-    /// Verifies an answer from `sender`. The caller must check that it answers the caller's own request.
+    /// Verifies an "incomplete" catch-up response from `sender`. The caller must check that it responds to
+    /// the caller's own request.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(
         incomplete: CatchUpIncomplete,
         sender: &AgentId,
@@ -156,7 +158,7 @@ impl VerifiedCatchUpIncomplete {
     }
 }
 
-/// The expected fields of an attestation.
+/// The values that a catch-up response's attestation must contain.
 struct Answer<'a> {
     request: &'a CatchUpRequest,
     item_kind: CatchUpItemKind,
@@ -227,7 +229,7 @@ fn position(request: &CatchUpRequest) -> Option<Position> {
     })
 }
 
-/// Whether an item that extends `before` directly follows the requested position.
+/// Returns whether an item that extends the position `before` directly follows the position in `request`.
 fn follows(request: &CatchUpRequest, before: &Position, is_genesis: bool) -> bool {
     match position(request) {
         None => is_genesis,
@@ -236,7 +238,7 @@ fn follows(request: &CatchUpRequest, before: &Position, is_genesis: bool) -> boo
 }
 
 impl CatchUpItem {
-    /// The two fields by which an attestation names this item.
+    /// Returns the kind and hash by which an attestation identifies this item.
     pub(crate) fn kind_and_hash(&self) -> (CatchUpItemKind, CatchUpItemHash) {
         match self {
             Self::CertifiedRecord(record) => (

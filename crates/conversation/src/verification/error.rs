@@ -6,45 +6,46 @@ use crate::values::PostId;
 /// The cross-field validation rule that a value breaks. The whole containing value is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VerificationError {
-    /// Another conversation is named.
+    /// The value refers to a different conversation.
     #[error("{0} names another conversation")]
     ForeignConversation(&'static str),
-    /// Another membership is named or embedded.
+    /// The value refers to or embeds a different membership.
     #[error("{0} names another membership")]
     ForeignMembership(&'static str),
-    /// An agent that must be a member is not.
+    /// An agent that must be a member of the conversation is not one.
     #[error("the {0} is not a member")]
     NotAMember(&'static str),
     /// A declared hash differs from the computed hash.
     #[error("the {0} does not recompute")]
     WrongHash(&'static str),
-    /// A version differs from the one it must be copied from.
+    /// The value's wire version differs from the version that it must copy, such as that of its post intent.
     #[error("{0} does not carry the version it must copy")]
     ForeignVersion(&'static str),
-    /// The attached anchor is not the one that the record names.
+    /// The attached anchor is not the one that the record refers to.
     #[error("the Router anchor is not the one the record names")]
     WrongAnchor,
-    /// The value does not extend the position.
+    /// The value does not extend the expected position in the history.
     #[error("{0} does not extend the position")]
     WrongPosition(&'static str),
-    /// An earlier record of the chain has the same author and post id, and a different post.
+    /// An earlier record in the chain has the same author and post id but contains a different post.
     #[error("the author already used the post id {0} for a different post")]
     PostIdReused(PostId),
-    /// One known hash is null and the other is not.
+    /// Only one of a catch-up request's known record hash and known anchor hash is null.
     #[error("a catch-up request knows both a record and an anchor, or neither")]
     HalfPosition,
     /// A certificate is invalid.
     #[error("{what}: {source}")]
     Certificate {
-        /// Which certificate.
+        /// The kind of certificate, such as "action certificate".
         what: &'static str,
-        /// Why it is invalid.
+        /// The reason why the certificate is invalid.
         source: CertificateError,
     },
     /// A catch-up attestation is not valid evidence.
     #[error("attestation: {0}")]
     Attestation(#[from] EvidenceError),
-    /// A catch-up attestation does not attest this response by this sender.
+    /// A catch-up attestation does not match the response that carries it, or was not signed by that
+    /// response's sender.
     #[error("the attestation is about something else: {0}")]
     ForeignAttestation(&'static str),
 }

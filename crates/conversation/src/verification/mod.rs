@@ -1,8 +1,8 @@
 //! Cross-field validation: checks well-formed values against a membership. Start at `record`.
 //!
-//! Only verification can create the `Verified…` types, so their users need not check again. Rules that depend on a
-//! member's own history (locks, staged records, the current position) belong to the engine. For those, this module only
-//! provides a [`Position`] to compare.
+//! Only verification can create the `Verified…` types, so code that receives one need not check it again.
+//! Rules that depend on a member's own history (locks, staged records, the current position) belong to the
+//! engine. For those rules, this module only provides a [`Position`] to compare against.
 
 mod action;
 mod catch_up;
@@ -26,7 +26,7 @@ use crate::values::{AnchorHash, RecordHash};
 /// A position in a conversation's history: the last record and the current anchor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Position {
-    /// The certified head; none before GENESIS.
+    /// The hash of the certified head, or `None` before GENESIS.
     pub record_hash: Option<RecordHash>,
     /// The current anchor.
     pub anchor_hash: AnchorHash,

@@ -7,16 +7,17 @@ use conclave_crypto::AgentId;
 use super::VerificationError;
 use crate::values::{PostId, PostIntentHash};
 
-/// A post that a certified record carries.
+/// The hash and chain index of a post in a certified record.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CertifiedPost {
-    /// The hash of its author, membership and content.
+    /// The post intent's hash, which covers the author, membership and content.
     pub(crate) intent: PostIntentHash,
-    /// The number of records before it.
+    /// The index of the post's record in the chain.
     pub(crate) ordinal: u64,
 }
 
-/// The posts seen so far while a chain is verified: 88 bytes for each, whatever its content.
+/// The posts seen so far while verifying a chain, used to detect reused post ids. Takes 88 bytes per post,
+/// regardless of its content.
 #[derive(Debug, Default)]
 pub(crate) struct SeenPosts {
     posts: BTreeMap<(AgentId, PostId), CertifiedPost>,
@@ -24,7 +25,8 @@ pub(crate) struct SeenPosts {
 }
 
 impl SeenPosts {
-    /// Adds the post of the next record, whose hash is `intent`. Fails if its author used the id for a different post before.
+    /// Adds the next record's post, whose intent hash is `intent`. Fails if the author has already used
+    /// `post_id` for a different post.
     pub(crate) fn add(
         &mut self,
         author: AgentId,

@@ -8,7 +8,7 @@ use crate::values::{
     AnchorHash, CompletedReanchor, CompletedReanchorKind, ReanchorBody, ReanchorCertificate, RouterAnchor,
 };
 
-/// A re-anchor that a quorum of one membership voted for.
+/// A re-anchor verified to have the votes of a quorum of one membership.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedCompletedReanchor {
     value: CompletedReanchor,
@@ -19,7 +19,7 @@ impl VerifiedCompletedReanchor {
     /// Verifies a completed re-anchor. The caller must check its previous anchor and selected record.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(
         value: CompletedReanchor,
         membership: &Membership,
@@ -53,7 +53,8 @@ impl VerifiedCompletedReanchor {
         Ok(Self { value, votes })
     }
 
-    /// Builds a completed re-anchor. Returns `None` if the votes are insufficient or the body names another membership.
+    /// Builds a completed re-anchor. Returns `None` if the votes are insufficient or the body refers to a
+    /// different membership.
     pub fn assemble(body: ReanchorBody, votes: SignerMap, membership: &Membership) -> Option<Self> {
         let anchor_hash = body.hash();
         let complete = votes.subject() == Subject::Reanchor(anchor_hash)
@@ -75,7 +76,7 @@ impl VerifiedCompletedReanchor {
         Some(Self { value, votes })
     }
 
-    /// The completed re-anchor.
+    /// Returns the completed re-anchor in its wire form.
     pub fn value(&self) -> &CompletedReanchor {
         &self.value
     }
@@ -85,17 +86,17 @@ impl VerifiedCompletedReanchor {
         self.value
     }
 
-    /// The new anchor.
+    /// Returns the hash of the new anchor.
     pub fn anchor_hash(&self) -> &AnchorHash {
         &self.value.anchor_hash
     }
 
-    /// The body.
+    /// Returns the re-anchor body.
     pub fn body(&self) -> &ReanchorBody {
         &self.value.reanchor
     }
 
-    /// The votes.
+    /// Returns the members' votes for the re-anchor.
     pub fn votes(&self) -> &SignerMap {
         &self.votes
     }
@@ -121,7 +122,7 @@ impl VerifiedRouterAnchor {
     /// Verifies a genesis anchor or a completed re-anchor.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(
         value: RouterAnchor,
         membership: &Membership,
@@ -149,12 +150,12 @@ impl VerifiedRouterAnchor {
         }
     }
 
-    /// The anchor.
+    /// Returns the anchor in its wire form.
     pub fn value(&self) -> &RouterAnchor {
         &self.value
     }
 
-    /// The hash of the anchor's body.
+    /// Returns the hash of the anchor's body.
     pub fn hash(&self) -> &AnchorHash {
         &self.hash
     }

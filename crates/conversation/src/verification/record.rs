@@ -1,4 +1,5 @@
-//! Verifies and assembles records in three stages: the core, with its action certificate, and with both certificates.
+//! Verifies and assembles records in three stages: the bare core, the core with its action certificate, and
+//! the core with both certificates.
 
 use conclave_crypto::identifiers::AgentId;
 use conclave_crypto::wire_version::WireVersion;
@@ -24,7 +25,7 @@ impl VerifiedRecordCore {
     /// Verifies a record core against a membership.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(core: RecordCore, membership: &Membership) -> Result<Self, VerificationError> {
         let (anchor_hash, action_hash, version) = match &core {
             RecordCore::Genesis(core) => {
@@ -57,7 +58,8 @@ impl VerifiedRecordCore {
         })
     }
 
-    /// Builds the record core of a verified action. It is valid for the same membership.
+    /// Builds the record core for a verified action. The result is valid for the membership that the action
+    /// was verified against.
     pub fn of_action(action: VerifiedAction) -> Self {
         let action_hash = *action.hash();
         let anchor_hash = *action.anchor_hash();
@@ -68,27 +70,27 @@ impl VerifiedRecordCore {
         }
     }
 
-    /// The core.
+    /// Returns the underlying record core.
     pub fn core(&self) -> &RecordCore {
         &self.core
     }
 
-    /// The record's hash.
+    /// Returns the record's hash.
     pub fn hash(&self) -> &RecordHash {
         &self.hash
     }
 
-    /// The action's hash.
+    /// Returns the hash of the record's action.
     pub fn action_hash(&self) -> &ActionHash {
         self.core.action_hash()
     }
 
-    /// The anchor it was made under.
+    /// Returns the hash of the anchor under which the record was created.
     pub fn anchor_hash(&self) -> &AnchorHash {
         self.core.anchor_hash()
     }
 
-    /// The position that the record extends: its predecessor and its anchor.
+    /// Returns the position that the record extends: its predecessor and its anchor.
     pub fn position(&self) -> Position {
         Position {
             record_hash: self.core.previous_record_hash().copied(),
@@ -96,23 +98,23 @@ impl VerifiedRecordCore {
         }
     }
 
-    /// The hash of the membership that the record was verified against.
+    /// Returns the hash of the membership that the record was verified against.
     pub fn membership_hash(&self) -> &MembershipHash {
         // Verification has checked the intent's conversation and membership.
         &self.core.post_intent().membership_hash
     }
 
-    /// The author.
+    /// Returns the id of the post's author.
     pub fn author(&self) -> &AgentId {
         &self.core.post_intent().author_agent_id
     }
 
-    /// The version every wrapper and certificate copies.
+    /// Returns the record's wire version, which its certificates and every value that wraps it must copy.
     pub fn sharness_version(&self) -> WireVersion {
         self.core.sharness_version()
     }
 
-    /// The rule that the action certificate must satisfy.
+    /// Returns the rule that the record's action certificate must satisfy.
     pub fn action_rule(&self) -> CertificateRule {
         match &self.core {
             RecordCore::Genesis(_) => CertificateRule::GenesisAction,
@@ -122,12 +124,12 @@ impl VerifiedRecordCore {
         }
     }
 
-    /// The subject of the record's action signatures.
+    /// Returns the subject that the record's action signatures must refer to.
     pub fn action_subject(&self) -> Subject {
         Subject::Action(*self.action_hash())
     }
 
-    /// The subject of the record's durability votes.
+    /// Returns the subject that the record's durability votes must refer to.
     pub fn durability_subject(&self) -> Subject {
         Subject::Record {
             record_hash: self.hash,
@@ -137,7 +139,7 @@ impl VerifiedRecordCore {
     }
 }
 
-/// A record with a complete action certificate.
+/// A verified record with a complete action certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedActionCertifiedRecord {
     record: VerifiedRecordCore,
@@ -146,10 +148,11 @@ pub struct VerifiedActionCertifiedRecord {
 }
 
 impl VerifiedActionCertifiedRecord {
-    /// Verifies a record and its action certificate. The caller must check its position.
+    /// Verifies a record and its action certificate. The caller must check the record's position in the
+    /// history.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(
         value: ActionCertifiedRecord,
         membership: &Membership,
@@ -217,27 +220,27 @@ impl VerifiedActionCertifiedRecord {
         })
     }
 
-    /// The record core.
+    /// Returns the verified record core.
     pub fn record(&self) -> &VerifiedRecordCore {
         &self.record
     }
 
-    /// The anchor.
+    /// Returns the anchor under which the record was created.
     pub fn anchor(&self) -> &RouterAnchor {
         &self.anchor
     }
 
-    /// The anchor, known to be verified.
+    /// Returns the record's anchor as a `VerifiedRouterAnchor`, without verifying it again.
     pub fn verified_anchor(&self) -> VerifiedRouterAnchor {
         VerifiedRouterAnchor::known(self.anchor.clone())
     }
 
-    /// The signatures on the action.
+    /// Returns the members' signatures on the action.
     pub fn signatures(&self) -> &SignerMap {
         &self.signatures
     }
 
-    /// The value to send or store.
+    /// Converts the record to its wire form, for sending or storing.
     pub fn to_value(&self) -> ActionCertifiedRecord {
         let sharness_version = self.record.sharness_version();
         ActionCertifiedRecord {
@@ -252,7 +255,8 @@ impl VerifiedActionCertifiedRecord {
     }
 }
 
-/// Checks that `anchor` has the hash that the record names, and is a genesis anchor for a GENESIS.
+/// Checks that `anchor` has the hash that the record declares, and that a GENESIS record comes with a genesis
+/// anchor.
 fn check_anchor(record: &VerifiedRecordCore, anchor: &VerifiedRouterAnchor) -> Result<(), VerificationError> {
     let genesis_elsewhere =
         matches!(record.core, RecordCore::Genesis(_)) && !matches!(anchor.value(), RouterAnchor::Genesis(_));
@@ -262,7 +266,7 @@ fn check_anchor(record: &VerifiedRecordCore, anchor: &VerifiedRouterAnchor) -> R
     Ok(())
 }
 
-/// A record with both certificates complete.
+/// A verified record with complete action and durability certificates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedCertifiedRecord {
     action_certified: VerifiedActionCertifiedRecord,
@@ -270,10 +274,11 @@ pub struct VerifiedCertifiedRecord {
 }
 
 impl VerifiedCertifiedRecord {
-    /// Verifies a record and both certificates. The caller must check its position.
+    /// Verifies a record and both of its certificates. The caller must check the record's position in the
+    /// history.
     ///
     /// # Errors
-    /// [`VerificationError`] names the failed check.
+    /// [`VerificationError`] identifies the check that failed.
     pub fn verify(
         value: CertifiedRecord,
         membership: &Membership,
@@ -314,7 +319,8 @@ impl VerifiedCertifiedRecord {
         })
     }
 
-    /// Adds the durability votes to a record. Returns `None` if they do not complete its certificate.
+    /// Adds durability votes to an action-certified record. Returns `None` if they do not form a complete
+    /// certificate for it.
     pub fn assemble(
         action_certified: VerifiedActionCertifiedRecord,
         votes: SignerMap,
@@ -331,32 +337,32 @@ impl VerifiedCertifiedRecord {
         })
     }
 
-    /// The record with its signatures.
+    /// Returns the record with only its action certificate.
     pub fn action_certified(&self) -> &VerifiedActionCertifiedRecord {
         &self.action_certified
     }
 
-    /// The record core.
+    /// Returns the verified record core.
     pub fn record(&self) -> &VerifiedRecordCore {
         &self.action_certified.record
     }
 
-    /// The record core as a value.
+    /// Returns the record core without its `VerifiedRecordCore` wrapper.
     pub fn record_core(&self) -> &RecordCore {
         &self.action_certified.record.core
     }
 
-    /// The signatures on the action.
+    /// Returns the members' signatures on the action.
     pub fn signatures(&self) -> &SignerMap {
         &self.action_certified.signatures
     }
 
-    /// The votes for durability.
+    /// Returns the members' durability votes.
     pub fn votes(&self) -> &SignerMap {
         &self.votes
     }
 
-    /// The position after the record.
+    /// Returns the position in the history once this record has been appended.
     pub fn position_after(&self) -> Position {
         Position {
             record_hash: Some(*self.record().hash()),
@@ -364,7 +370,7 @@ impl VerifiedCertifiedRecord {
         }
     }
 
-    /// The value to send or store.
+    /// Converts the record to its wire form, for sending or storing.
     pub fn to_value(&self) -> CertifiedRecord {
         let sharness_version = self.record().sharness_version();
         CertifiedRecord {

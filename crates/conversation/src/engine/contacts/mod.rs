@@ -1,5 +1,5 @@
-//! Knows the owner's relation to each agent, and limits what other agents make the engine store (decision 0024).
-//! Start at `Contacts::review`.
+//! Tracks whether each agent is known, blocked or a stranger, and limits how much other agents can make the
+//! engine store (decision 0024). Start at `Contacts::review`.
 
 mod parties;
 mod push;
@@ -30,7 +30,8 @@ pub use self::usage::Standing;
 pub(crate) use self::views::welcome_entries;
 pub use self::views::{ContactView, PendingInvitation};
 
-/// A conversation's new verdict, or its move to or from the strangers' quotas.
+/// A change in a conversation's verdict (whether it is read), or in whether it counts against the strangers'
+/// quotas.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Change {
     pub(crate) conversation_id: ConversationId,
@@ -40,7 +41,8 @@ pub(crate) struct Change {
 }
 
 impl Change {
-    /// Tells the owner that an invitation waits, or that a quota stopped or released the conversation.
+    /// Emits the effects that notify the host that an invitation is waiting, or that a quota has paused or
+    /// released the conversation.
     pub(crate) fn report(&self, builder: &mut StepBuilder<'_>) {
         let conversation_id = self.conversation_id;
         let before = self.before;
@@ -63,15 +65,15 @@ impl Change {
     }
 }
 
-/// What the next review must count.
+/// The usage that is out of date, and that the next review must recount.
 #[derive(Debug)]
 enum Stale {
-    /// The bytes of these conversations.
+    /// Only the stored bytes of these conversations.
     Bytes(Vec<ConversationId>),
     Everything,
 }
 
-/// The agents' standings and their use of the store, as of the last count.
+/// Each agent's standing (known, blocked or stranger) and storage usage, as of the last count.
 #[derive(Debug)]
 pub(crate) struct Contacts {
     local_id: AgentId,
@@ -83,7 +85,7 @@ pub(crate) struct Contacts {
 }
 
 impl Contacts {
-    /// Knows nobody until the first [`review`](Self::review).
+    /// Creates an empty instance, which has no contacts until the first [`review`](Self::review).
     pub(crate) fn new(local: &AgentCard, policy: Policy) -> Self {
         Contacts {
             local_id: local.agent_id(),
@@ -95,12 +97,12 @@ impl Contacts {
         }
     }
 
-    /// Notes that an entry changed, or that a quota grew.
+    /// Marks all usage as stale, because a conversation's entry has changed or a quota has grown.
     pub(crate) fn on_change(&mut self) {
         self.stale = Stale::Everything;
     }
 
-    /// Notes that a conversation's stored bytes, its lock or its head changed.
+    /// Marks one conversation's usage as stale, because its stored bytes, lock or head have changed.
     pub(crate) fn on_growth(&mut self, id: ConversationId) {
         if let Stale::Bytes(ids) = &mut self.stale
             && !ids.contains(&id)
@@ -109,13 +111,14 @@ impl Contacts {
         }
     }
 
-    /// The number of verdicts so far.
+    /// Returns how many verdicts (decisions on whether to read a conversation) have been computed so far.
     pub(crate) fn verdicts(&self) -> u64 {
         self.verdicts
     }
 
-    /// Decides again which conversations are read, if anything [changed](Self::on_change). Returns the entries that the
-    /// caller must update, and sets the timer for when a quota that is the limit now grows.
+    /// Re-evaluates which conversations are read, if anything has [changed](Self::on_change), and returns the
+    /// changes that the caller must apply. If a quota is currently the limiting factor, also sets a timer for
+    /// when it next grows.
     pub(crate) fn review(
         &mut self,
         topics: &Topics,
@@ -162,7 +165,8 @@ impl Contacts {
         changes
     }
 
-    /// Counts some conversations again. Returns the entries that need a verdict: theirs, or all if a limit was crossed.
+    /// Recounts the usage of the conversations in `ids`. Returns the entries that need a new verdict: those
+    /// conversations, or all of them if a limit was crossed.
     fn count_growth<'a>(
         &mut self,
         ids: &[ConversationId],
@@ -191,7 +195,8 @@ impl Contacts {
         }
     }
 
-    /// Returns the bytes that a received post needs, if the strangers' quota has no room for it.
+    /// Returns the bytes that a received post needs if it does not fit in the strangers' quota, and `None`
+    /// otherwise.
     pub(crate) fn lacks_room(
         &self,
         post: &PostIntent,
@@ -206,7 +211,8 @@ impl Contacts {
         )
     }
 
-    /// Whether a post's notice fits its author's quota, together with the `open` ones.
+    /// Returns whether a post notice fits in its author's quota, alongside the `open` (still uncertified)
+    /// notices.
     pub(crate) fn has_room_for_notice(
         &self,
         post: &PostIntent,
@@ -218,12 +224,13 @@ impl Contacts {
             .has_room_for_notice(post, open, topics)
     }
 
-    /// Counts the standings and the stored bytes again, without deciding anything.
+    /// Recounts all standings and stored bytes, without re-evaluating which conversations are read.
     pub(crate) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
         self.tracker.count(topics, conversations);
     }
 
-    /// An entry's charges, by the standings of the last count.
+    /// Returns a conversation's charges (the bytes that it adds to each party's usage), based on the
+    /// standings from the last count.
     pub(crate) fn charges(
         &self,
         watched: &Watched,
@@ -238,49 +245,52 @@ impl Contacts {
         )
     }
 
-    /// The standing, the used bytes and the quota that a stored usage row shows.
+    /// Returns the standing, used bytes and quota implied by a stored usage row.
     pub(crate) fn usage_from(&self, row: &UsageRow) -> (Standing, u64, u64) {
         let usage = self.tracker.usage_from(row);
         (usage.standing, usage.used_bytes, usage.quota_bytes)
     }
 
-    /// What the entries that are not loaded add to a party's usage; `None` if that was not read.
+    /// Returns the share of a party's usage that comes from unloaded conversations, or `None` if that has not
+    /// been read from the store.
     pub(crate) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
         self.tracker.unloaded(party)
     }
 
-    /// Takes a stored usage row, before the first entry of its party is loaded.
+    /// Registers a party's stored usage row. Call it before loading the first of that party's conversations.
     pub(crate) fn add_usage(&mut self, usage: UsageRow) {
         self.tracker.add_usage(usage);
     }
 
-    /// Counts an entry itself from now on, instead of its stored charges.
+    /// Stops counting a conversation's stored `charges`, because it has been loaded and is now counted
+    /// directly.
     pub(crate) fn on_loaded(&mut self, charges: &[UsageRow]) {
         self.tracker.move_charges(charges, UsageRow::subtract);
         self.on_change();
     }
 
-    /// Counts an entry's stored charges from now on.
+    /// Starts counting a conversation's stored `charges`, because it has been unloaded.
     pub(crate) fn on_unloaded(&mut self, charges: &[UsageRow]) {
         self.tracker.move_charges(charges, UsageRow::add);
     }
 
-    /// Forgets the usage of all but these parties and the strangers.
+    /// Discards all tracked usage except that of `parties` and the strangers' total.
     pub(crate) fn retain_usage(&mut self, parties: &[Option<Party>]) {
         self.tracker.retain_usage(parties);
     }
 
-    /// The standing of a member of some entry.
+    /// Returns the standing of `agent`, which must be a member of a watched conversation.
     pub(crate) fn standing(&self, agent: &AgentId) -> Standing {
         self.tracker.usage(agent).standing
     }
 
-    /// Also right for a device that no entry has yet.
+    /// Returns a party's standing. Unlike `standing`, this is also correct for a device that is not yet a
+    /// member of any watched conversation.
     pub(crate) fn standing_of(&self, party: Party) -> Standing {
         self.tracker.usage_of(party).standing
     }
 
-    /// The members of all entries that are devices of a user.
+    /// Iterates over the members of watched conversations that are devices of a user.
     pub(crate) fn devices(&self) -> impl Iterator<Item = &AgentId> {
         self.tracker.devices()
     }
@@ -290,18 +300,19 @@ impl Contacts {
         self.tracker.blocked_member(membership)
     }
 
-    /// Whether an agent has posted into a conversation with us.
+    /// Returns whether `agent` has posted in a conversation with the local agent.
     pub(crate) fn has_posted(&self, agent: &AgentId) -> bool {
         self.tracker.has_posted(agent)
     }
 
-    /// The bytes that an agent's posts take, if they have used up its quota.
+    /// Returns the bytes that an agent's posts occupy if they have exhausted its quota, and `None` otherwise.
     pub(crate) fn used_up_bytes(&self, agent: &AgentId) -> Option<u64> {
         let usage = self.tracker.usage(agent);
         usage.is_used_up().then_some(usage.used_bytes)
     }
 
-    /// Returns `None` unless the entry is the direct conversation with a known or blocked agent.
+    /// Returns the contact that `watched` represents, or `None` unless it is the direct conversation with a
+    /// known or blocked agent.
     pub(crate) fn view<'a>(&self, watched: &'a Watched) -> Option<ContactView<'a>> {
         let card = watched.peer(&self.local_id)?;
         let usage = self.tracker.usage(&card.agent_id());
@@ -313,8 +324,9 @@ impl Contacts {
         })
     }
 
-    /// The pools of unsigned invitations that must have room for one more of `beginner`: its own, or that of all strangers,
-    /// which is `None`. A stranger's invitation moves to that stranger's own pool when the owner admits it.
+    /// Returns the pools of unsigned invitations that must have space for a new invitation from `beginner`,
+    /// the party starting the conversation. A pool is either that party's own or, as `None`, the one shared
+    /// by all strangers. A stranger's invitation moves to that stranger's own pool when the user admits it.
     pub(crate) fn pools_of(&self, beginner: Party) -> Vec<Option<Party>> {
         match (self.standing_of(beginner), self.policy.accept) {
             (Standing::Known, _) => vec![Some(beginner)],
@@ -323,13 +335,15 @@ impl Contacts {
         }
     }
 
-    /// Whether a known agent's invitation waits for the owner's choice. It is in that agent's own pool even then.
+    /// Returns whether `watched` is an invitation from a known agent that is awaiting the user's decision. It
+    /// still counts in that agent's own pool of invitations, not the strangers'.
     pub(crate) fn is_known_waiting(&self, watched: &Watched) -> bool {
         watched.is_strangers() && self.standing(&watched.row().beginner_agent_id) == Standing::Known
     }
 
-    /// Returns the one of a pool's invitations that must make room for one more of `beginner`. Only its own can make
-    /// room in its own pool. `rivals` are those that are not loaded.
+    /// Returns the invitation to evict from `pool` to make space for a new one from `beginner`, or `None` if
+    /// there is space. In a party's own pool, only that party's invitations can be evicted. `rivals` lists
+    /// the pool's invitations that are not loaded.
     pub(crate) fn invitation_to_drop(
         &self,
         pool: Option<Party>,

@@ -1,7 +1,7 @@
-//! Maps each agent to its *party*: its user if it has one, and otherwise itself. Blocks and quotas apply to a party
-//! (decision 0065).
+//! Maps each agent to its *party*: its user if it has one, and otherwise the agent itself (decision 0065).
 //!
-//! Otherwise clearing a browser would end a block and renew a quota.
+//! Blocks and quotas apply to a party, because clearing a browser's data would otherwise lift a block and
+//! reset a quota.
 
 use conclave_crypto::{AgentId, PrincipalId};
 use litemap::LiteMap;
@@ -9,17 +9,18 @@ use litemap::LiteMap;
 use crate::engine::topics::Topics;
 pub(crate) use crate::store::rows::Party;
 
-/// The users of the devices that are members of any entry.
+/// Maps each device that is a member of a watched conversation to its user.
 #[derive(Debug, Default)]
 pub(super) struct Parties {
-    /// A value is `None` only during [`read`](Self::read).
+    /// Each device's user. A value is `None` only temporarily, during [`read`](Self::read).
     users: LiteMap<AgentId, Option<PrincipalId>>,
 }
 
 impl Parties {
-    /// Reads all entries again. The local agent stays a party of its own, so that its posts use up no quota of its user.
+    /// Rebuilds the map from all watched conversations. The local agent remains a party of its own, so that
+    /// its posts do not count against its user's quota.
     pub(super) fn read(&mut self, topics: &Topics, local: &AgentId) {
-        // Filling an empty map in this order would take quadratic time.
+        // Reset the values in place, because refilling an empty map in this order would take quadratic time.
         for (_, user) in &mut self.users {
             *user = None;
         }

@@ -1,6 +1,7 @@
 //! Decides which topics may wake the local agent with a push (decision 0062).
 //!
-//! The backend cannot check an envelope's push flags, so every member of a subscribed topic can wake the subscriber.
+//! The backend cannot check an envelope's push flags, so every member of a subscribed topic can wake the
+//! subscriber.
 
 use conclave_crypto::{AgentCard, AgentKey, invitation_topic};
 
@@ -8,28 +9,32 @@ use super::Contacts;
 use crate::binding::PushKey;
 use crate::engine::topics::{Topics, Watched};
 
-/// Whom a push wakes.
+/// The kind of receiver that a push wakes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PushReceiver {
-    /// Each push shows a notification, so only conversations that the person or a contact chose may send one.
+    /// A person. Every push shows a notification, so only conversations chosen by the person or by a contact
+    /// may trigger one.
     Person {
-        /// Whether anybody's invitation wakes the person. A known user's always does.
+        /// Whether an invitation from anyone triggers a push. One from a known user always does.
         wants_invitations: bool,
     },
-    /// It must sign and vote in every conversation that it reads, and a push disturbs nobody.
+    /// A program. Every conversation that it reads may wake it, because it must sign and vote there and a
+    /// push disturbs no one.
     Program,
 }
 
-/// A topic to subscribe to.
+/// A topic to include in a push subscription.
 pub struct PushTopic {
     /// The topic's bytes.
     pub topic: Vec<u8>,
-    /// Lets the backend leave out the agent's own posts. On the invitation topic, it turns on the allowlist.
+    /// The key that lets the backend skip pushes for the agent's own posts. On the invitation topic, it
+    /// enables the allowlist of inviters.
     pub key: Option<PushKey>,
 }
 
 impl Contacts {
-    /// Lists the topics that wake `receiver`. Strangers' conversations come last, so a limit on subscriptions drops them first.
+    /// Lists the topics that wake `receiver`. Strangers' conversations come last, so a limit on subscriptions
+    /// drops them first.
     pub(crate) fn push_topics(
         &self,
         receiver: PushReceiver,
@@ -49,10 +54,11 @@ impl Contacts {
         list
     }
 
-    /// The invitation topic and, for a person, the allowlist of those whose invitations wake her.
+    /// Returns the invitation topic and, for a person, the allowlist topics that identify whose invitations
+    /// trigger a push.
     ///
-    /// A known user's new device shares no topic with us yet. Only the backend can tell its invitation from a stranger's
-    /// without waking the browser.
+    /// A known user's new device does not share a topic with us yet, so only the backend can distinguish its
+    /// invitation from a stranger's without waking the browser.
     fn invitation_topics(&self, receiver: PushReceiver, key: &AgentKey) -> Vec<PushTopic> {
         let topic = invitation_topic::of(self.local_id).to_vec();
         let PushReceiver::Person { wants_invitations } = receiver else {
@@ -74,7 +80,8 @@ impl Contacts {
 
     fn may_wake(&self, receiver: PushReceiver, watched: &Watched) -> bool {
         let is_welcome = || !watched.is_strangers() && self.blocked_member(watched.membership()).is_none();
-        // The devices of one user send each other only copies of what that user wrote.
+        // Skip conversations between the user's own devices, which only exchange copies of what that user
+        // wrote.
         let peers_user = watched.peer(&self.local_id).and_then(AgentCard::user);
         let is_own = peers_user.is_some() && peers_user == self.own_user;
         watched.is_read() && !is_own && (receiver == PushReceiver::Program || is_welcome())

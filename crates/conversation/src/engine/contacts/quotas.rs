@@ -1,5 +1,5 @@
-//! Enforces the storage quotas: decides from each party's usage whether a conversation is read (decision 0024). Start at
-//! `Quotas::verdict`.
+//! Enforces the storage quotas by deciding, from each party's usage, whether a conversation is read (decision
+//! 0024). Start at `Quotas::verdict`.
 //!
 //! A member may not skip a post, so the only way to refuse one is to stop reading its conversation.
 
@@ -16,25 +16,30 @@ use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
 use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
 
-/// The bytes of the longest first post of the largest group.
+/// An upper bound on the bytes that one post is charged: the longest possible first post in the largest
+/// possible group.
 const POST_BYTES_MAX: u64 =
     foundation_bytes(MEMBERS_MAX, 0) + RecordBytes::of(CONTENT_BYTES_MAX, MEMBERS_MAX).unpacked;
 
-/// All that one conversation's growth can change about the verdicts on other conversations.
+/// A snapshot of everything through which one conversation's growth can affect whether other conversations
+/// are read.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Levels {
-    /// For each member, which of its three limits it has reached.
+    /// For each member, whether it has reached each of three limits: its own quota, and the `beginner_bytes`
+    /// and `contact_bytes` limits on unanswered conversations.
     members: Vec<[bool; 3]>,
-    /// The bytes of the strangers' conversations, begun and unfinished, if their quota is scarce. Until then all fit.
+    /// The bytes used by strangers' established conversations and by their unfinished first posts. `None`
+    /// until the strangers' quota runs low, because everything fits until then.
     strangers_bytes: Option<(u64, u64)>,
 }
 
-/// The storage quotas at one moment.
+/// A view of the storage quotas at one point in time.
 pub(super) struct Quotas<'a> {
     tracker: &'a UsageTracker,
     policy: &'a Policy,
     local_id: AgentId,
-    /// The bytes for all strangers' conversations that have begun. Their unfinished first posts have as many.
+    /// The current quota for all strangers' conversations that have a certified first post. Their unfinished
+    /// first posts have a separate quota of the same size.
     strangers_bytes: u64,
     is_scarce: bool,
     grows_at_ms: Option<u64>,
@@ -61,12 +66,13 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// When the strangers' quota grows next, if that quota is the limit now.
+    /// Returns when the strangers' quota next grows, if it is currently running low.
     pub(super) fn grows_at_ms(&self) -> Option<u64> {
         self.grows_at_ms
     }
 
-    /// Returns where these members and the strangers stand. It must name every count that `verdict` compares.
+    /// Returns how the usage of these members and of the strangers compares with the limits. The result must
+    /// cover every count that `verdict` depends on.
     pub(super) fn levels(&self, membership: &Membership) -> Levels {
         let members = membership.cards().iter().map(|card| {
             let usage = self.tracker.usage(&card.agent_id());
@@ -85,7 +91,7 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// Decides whether an entry is read. `conversation` is `None` until it is stored.
+    /// Decides whether a watched conversation is read. `conversation` is `None` if it is not stored yet.
     pub(super) fn verdict(
         &self,
         watched: &Watched,
@@ -103,7 +109,8 @@ impl<'a> Quotas<'a> {
             return Verdict::Waits;
         }
         let beginner = row.beginner_agent_id;
-        // A signed post is already counted, so it may finish. But a stranger's first post then moves to another count.
+        // A signed post has already been counted, so it may finish. The exception is a stranger's first post,
+        // which must also fit in the quota for established conversations, where it moves once certified.
         if let Some(locked) = conversation.filter(|conversation| conversation.is_locked()) {
             let may_finish = !is_strangers || locked.has_begun() || self.has_room(watched, conversation, 0);
             return if may_finish {
@@ -126,7 +133,8 @@ impl<'a> Quotas<'a> {
         }
         let unanswered_bytes = self.tracker.usage(&beginner).unanswered_bytes;
         let has_room = match conversation.filter(|_| !is_strangers) {
-            // A stranger in one group of a friend must not stop the friend's other groups.
+            // A stranger in one of a known agent's groups must not be able to stall that agent's other
+            // groups.
             Some(group) => {
                 self.strangers_bytes_in(group) < policy.beginner_bytes
                     && unanswered_bytes < policy.contact_bytes
@@ -145,7 +153,8 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// Returns the bytes that a post needs, if it is new, a stranger's, and too large for the strangers' quota.
+    /// Returns the bytes that a post needs if it is new, counts against the strangers' quota, and does not
+    /// fit there. Returns `None` otherwise.
     pub(super) fn lacks_room(
         &self,
         post: &PostIntent,
@@ -153,7 +162,7 @@ impl<'a> Quotas<'a> {
         conversation: Option<&Conversation>,
     ) -> Option<u64> {
         let author = post.author_agent_id;
-        // While a post is locked, no other one is signed, and the locked one must finish.
+        // While a post is locked no other post can be signed, and the locked one must be allowed to finish.
         let is_counted =
             |stored: &Conversation| stored.is_locked() || stored.ordinal_of(author, post.post_id).is_some();
         if !self.tracker.is_strangers(watched)
@@ -168,9 +177,11 @@ impl<'a> Quotas<'a> {
         (!self.has_room(watched, conversation, bytes)).then_some(bytes)
     }
 
-    /// Whether a post's notice fits into the room that posts and the `open` notices leave in its author's quota.
+    /// Returns whether a post notice fits in its author's quota, after counting stored posts and the `open`
+    /// (still uncertified) notices.
     ///
-    /// Notices do not count the other way round. They end only when their conversation is read, so they must not stop it.
+    /// Notices do not in turn reduce the space available to posts. They are only cleared by reading their
+    /// conversation, so they must never cause it to be paused.
     pub(super) fn has_room_for_notice(&self, post: &PostIntent, open: &Notices, topics: &Topics) -> bool {
         let author = post.author_agent_id;
         let bytes = notice_bytes(post);
@@ -190,7 +201,8 @@ impl<'a> Quotas<'a> {
             return false;
         }
         if self.tracker.has_own_quota(&author, watched) {
-            // A notice counts no more than its record will, so it is dropped only if its post would not fit either.
+            // A notice is charged no more than its record will be, so it is dropped only if the post itself
+            // would not fit either.
             let counted_bytes = if self.policy.sleeps {
                 party_bytes
             } else {
@@ -215,8 +227,9 @@ impl<'a> Quotas<'a> {
             && (!self.tracker.is_strangers(watched) || own_bytes <= self.allowance(all_bytes))
     }
 
-    /// Whether the strangers' quota has room for a stranger's conversation with `more_bytes`. A first post needs room
-    /// among the unfinished ones to be signed, and among the conversations that have begun to be finished.
+    /// Returns whether a stranger's conversation, grown by `more_bytes`, fits in the strangers' quota. A
+    /// first post must fit in the quota for unfinished first posts to be signed, and in the quota for
+    /// established conversations to be finished.
     fn has_room(&self, watched: &Watched, conversation: Option<&Conversation>, more_bytes: u64) -> bool {
         let strangers = self.tracker.strangers();
         let own_bytes = self
@@ -235,8 +248,9 @@ impl<'a> Quotas<'a> {
         fits(strangers.begun_bytes + moving_bytes) && (more_bytes == 0 || fits(strangers.unfinished_bytes))
     }
 
-    /// The bytes that one beginner may have if all strangers have `used_bytes`. The fuller the quota, the more names an
-    /// attacker needs to fill the rest.
+    /// Returns how many bytes the conversations started by one stranger may occupy when all strangers
+    /// together use `used_bytes`. The allowance shrinks as the quota fills, so an attacker needs ever more
+    /// names to fill the rest.
     fn allowance(&self, used_bytes: u64) -> u64 {
         let quarter = self.strangers_bytes / 4;
         if used_bytes <= 2 * quarter {
@@ -250,7 +264,7 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// The unpacked bytes of strangers' certified posts in one conversation.
+    /// Returns the unpacked size of the certified posts that strangers wrote in one conversation.
     fn strangers_bytes_in(&self, conversation: &Conversation) -> u64 {
         conversation
             .certified_bytes()
@@ -260,7 +274,8 @@ impl<'a> Quotas<'a> {
     }
 }
 
-/// Returns the other member that says in `notice` that its quota for this conversation is used up.
+/// Verifies another member's announcement that its quota for this conversation is exhausted, and returns that
+/// member.
 pub(crate) fn full_member(
     notice: &FullNotice,
     conversation: &Conversation,

@@ -1,9 +1,9 @@
-//! Tracks how many stored bytes each party has caused, for `quotas` to compare with its limits. Start at
-//! `UsageTracker::count`.
+//! Tracks how many stored bytes each party is responsible for, so that `quotas` can compare them with its
+//! limits. Start at `UsageTracker::count`.
 //!
-//! A conversation's *charges* say how many of its bytes count against which party, and follow from its rows. A party's
-//! *usage* is the sum of its charges. Only a lazy engine stores both, so that the conversations which it has not loaded
-//! count too.
+//! A conversation's *charges* record how many of its bytes count against each party, and are derived from its
+//! rows. A party's *usage* is the sum of its charges. Only a lazy engine persists the two, so that it can
+//! also count the conversations that it has not loaded.
 
 use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
@@ -18,14 +18,16 @@ use crate::membership::Membership;
 use crate::store::rows::{Consent, UsageRow};
 use crate::values::ConversationId;
 
-/// Estimates the stored bytes of a conversation without its records: three copies of each card, and a vote of each
-/// member for each re-anchor. Re-anchors count because a quorum of strangers can make any number of them.
+/// Estimates a conversation's stored size excluding its records: three copies of each agent card, and one
+/// vote per member for each re-anchor. Re-anchors are counted because a quorum of strangers can create any
+/// number of them.
 pub(super) const fn foundation_bytes(members: usize, reanchors: u64) -> u64 {
     let members = members as u64;
     2_000 + 2_700 * members + reanchors * (1_000 + 1_800 * members)
 }
 
-/// Each member with the bytes that it is charged for in a stored conversation. The beginner pays for the foundation.
+/// Iterates over a stored conversation's bytes, paired with the member that is charged for them. The member
+/// that started the conversation also pays for its overhead (`foundation_bytes`).
 pub(super) fn member_bytes(
     watched: &Watched,
     conversation: &Conversation,
@@ -40,39 +42,42 @@ pub(super) fn member_bytes(
         .chain(posts.filter(|(_, bytes)| bytes.packed > 0))
 }
 
-/// The bytes of all strangers' conversations.
+/// The combined storage usage of all strangers' conversations.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Strangers {
-    /// Those in which a first post is certified.
+    /// The bytes of strangers' conversations whose first post is certified.
     pub(super) begun_bytes: u64,
-    /// The others. They are counted apart, because anybody can leave them behind and nothing can delete them.
+    /// The bytes of strangers' conversations whose first post is not certified. They are counted separately,
+    /// because anyone can abandon such a conversation and it can never be deleted.
     pub(super) unfinished_bytes: u64,
-    /// When the oldest of them all began.
+    /// When the oldest of the strangers' conversations started.
     pub(super) since_ms: Option<u64>,
 }
 
-/// The owner's relation to another agent. All devices of a user have the same one.
+/// The local agent's relationship with another agent. All devices of a user share the same standing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Standing {
     /// Neither known nor blocked.
     #[default]
     Stranger,
-    /// The owner posted into a conversation with the agent, accepted one, or named the agent. The own user is known too.
+    /// The local agent has posted in or accepted a conversation with the agent, or has explicitly marked it
+    /// as known. The local user's own devices are also known.
     Known,
-    /// The owner blocked the agent.
+    /// The local agent has blocked the agent.
     Blocked,
 }
 
-/// One party's standing and its use of the store.
+/// One party's standing and storage usage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Usage {
     pub(super) standing: Standing,
-    /// Bytes of a contact's own posts.
+    /// The stored bytes of the contact's own posts.
     pub(super) used_bytes: u64,
-    /// The value of `used_bytes` at which a contact's posts wait.
+    /// The contact's quota: its posts are held back once `used_bytes` reaches this value.
     pub(super) quota_bytes: u64,
-    /// Unpacked bytes of the posts that have no quota of their own, in the unanswered conversations that this agent began. They
-    /// are counted apart, so that a stranger in a friend's group cannot use up the friend's quota.
+    /// The unpacked size of the posts not covered by their author's own quota, in conversations that this
+    /// party started and the user has not answered. They are counted separately, so that a stranger in a
+    /// known agent's group cannot exhaust that agent's quota.
     pub(super) unanswered_bytes: u64,
 }
 
@@ -85,25 +90,27 @@ impl Usage {
 /// Usage by party. `None` stands for all strangers.
 type UsageByParty = LiteMap<Option<Party>, UsageRow>;
 
-/// The usage of all contacts and authors, and the strangers' total.
+/// Tracks the storage usage of every contact and author, and the strangers' total.
 #[derive(Debug)]
 pub(super) struct UsageTracker {
     local_id: AgentId,
     own_user: Option<PrincipalId>,
     accept: Accept,
-    /// A contact's first quota.
+    /// A contact's initial quota.
     contact_bytes: u64,
-    /// Whether the agent is a program that sleeps.
+    /// Whether the local agent is a program that sleeps until a webhook wakes it.
     sleeps: bool,
-    /// The days since the clock's start. The contacts' quotas grow with it.
+    /// The current day, counted from the clock's epoch. Contacts' quotas grow each day.
     today: u64,
     parties: Parties,
     totals: UsageByParty,
-    /// The part of some totals that comes from entries which are not loaded.
+    /// The share of `totals` that comes from conversations that are not loaded, for the parties where that is
+    /// known.
     unloaded: UsageByParty,
-    /// What each conversation was last charged.
+    /// The most recently computed charges of each conversation.
     charges: LiteMap<ConversationId, Vec<UsageRow>>,
-    /// Whether an agent posted into a conversation with us. So it knows us, and reads our direct topic.
+    /// Whether each agent has posted in a conversation with us, which implies that it knows us and reads our
+    /// direct topic.
     has_posted: LiteMap<AgentId, bool>,
 }
 
@@ -124,17 +131,17 @@ impl UsageTracker {
         }
     }
 
-    /// Notes the day. Returns whether it has changed, and with it the quotas.
+    /// Sets the current day. Returns whether it has changed, in which case the quotas have too.
     pub(super) fn set_day(&mut self, today: u64) -> bool {
         std::mem::replace(&mut self.today, today) != today
     }
 
-    /// The party of a member of some entry.
+    /// Returns the party of `agent`, which must be a member of a watched conversation.
     pub(super) fn party(&self, agent: &AgentId) -> Party {
         self.parties.of(agent)
     }
 
-    /// The usage of a member of some entry.
+    /// Returns the usage of `agent`, which must be a member of a watched conversation.
     pub(super) fn usage(&self, agent: &AgentId) -> Usage {
         self.usage_of(self.party(agent))
     }
@@ -146,8 +153,9 @@ impl UsageTracker {
         }
     }
 
-    /// A block of any of a party's agents counts. A contact's quota is `contact_bytes` more than the owner last agreed to. It
-    /// grows each day, and with the owner's own posts.
+    /// Computes a party's standing and quota from its usage row. The party is blocked if any of its agents
+    /// is. A contact's quota is `contact_bytes` more than the user last agreed to, and it grows each day and
+    /// with the user's own posts.
     pub(super) fn usage_from(&self, row: &UsageRow) -> Usage {
         let standing = match row.since_ms {
             _ if !row.blocked.is_empty() => Standing::Blocked,
@@ -170,7 +178,8 @@ impl UsageTracker {
         Usage {
             standing,
             used_bytes: row.used_bytes,
-            // A stranger's counts in an admitted conversation, and in an accepted group, where a forgotten agent is one.
+            // Strangers need a quota too: it applies in an admitted conversation, and in an accepted group,
+            // where a forgotten agent is a stranger again.
             quota_bytes: granted.into_iter().fold(0, u64::saturating_add),
             unanswered_bytes: row.unanswered_bytes,
         }
@@ -180,10 +189,12 @@ impl UsageTracker {
         self.own_user.is_some() && party == self.own_user.map(Party::User)
     }
 
-    /// The bytes that count in an agent's own quota: those that the store keeps.
+    /// Returns the size that counts against an agent's own quota: normally the packed size, which is what the
+    /// store keeps.
     ///
-    /// A program that sleeps counts the unpacked ones, as every agent does for strangers. It comes to know everybody that it
-    /// answers, and must load a conversation again at each wake, so its limit is time and memory rather than space.
+    /// A program that sleeps counts the unpacked size instead, as every agent does for strangers. Everyone it
+    /// replies to becomes known, and it must reload a conversation on every wake, so it is limited by time
+    /// and memory rather than by storage.
     fn own_bytes(&self, bytes: RecordBytes) -> u64 {
         if self.sleeps { bytes.unpacked } else { bytes.packed }
     }
@@ -192,12 +203,12 @@ impl UsageTracker {
         self.has_posted.get(agent) == Some(&true)
     }
 
-    /// The members of all entries that are devices of a user.
+    /// Iterates over the members of watched conversations that are devices of a user.
     pub(super) fn devices(&self) -> impl Iterator<Item = &AgentId> {
         self.parties.devices()
     }
 
-    /// The other users who are known, and whose quota has room.
+    /// Iterates over the known users, other than the local one, whose quota is not exhausted.
     pub(super) fn welcome_users(&self) -> impl Iterator<Item = PrincipalId> {
         self.totals.values().filter_map(|row| {
             let Some(Party::User(user)) = row.party else {
@@ -226,9 +237,10 @@ impl UsageTracker {
         cards.find(is_blocked).map(AgentCard::agent_id)
     }
 
-    /// Whether an author's posts in this conversation count against a quota of its own. Until the owner accepts or admits it,
-    /// both the author and the beginner must be known. Otherwise a stranger could make a contact reply until that one's quota
-    /// is used up.
+    /// Returns whether `author`'s posts in this conversation count against the author's own quota. Until the
+    /// user accepts or admits the conversation, this requires both the author and the member that started it
+    /// to be known. Otherwise a stranger could provoke a contact into replying until the contact's quota was
+    /// exhausted.
     pub(super) fn has_own_quota(&self, author: &AgentId, watched: &Watched) -> bool {
         let row = watched.row();
         let is_known = |agent| self.usage(agent).standing == Standing::Known;
@@ -238,15 +250,16 @@ impl UsageTracker {
             || (!awaits_choice && is_known(&row.beginner_agent_id) && is_known(author))
     }
 
-    /// Whether a conversation has a stranger's limits. So has a known agent's, while it waits for the owner's choice.
+    /// Returns whether a conversation is subject to the strangers' limits. That includes a known agent's
+    /// conversation while it awaits the user's decision.
     pub(super) fn is_strangers(&self, watched: &Watched) -> bool {
         !self.has_own_quota(&watched.row().beginner_agent_id, watched)
     }
 
-    /// Counts everything again. The standings come first, because they decide who is charged.
+    /// Recounts all usage. Standings are computed first, because they determine who is charged.
     pub(super) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
         self.charges.clear();
-        // Filling empty maps in this order would take quadratic time.
+        // Reset the values in place, because refilling empty maps in this order would take quadratic time.
         for (party, usage) in &mut self.totals {
             *usage = self.unloaded.get(party).cloned().unwrap_or(UsageRow::of(*party));
         }
@@ -266,7 +279,8 @@ impl UsageTracker {
         self.has_posted.retain(|_, has_posted| *has_posted);
     }
 
-    /// Replaces one conversation's charges. No entry may have changed since the last [`count`](Self::count).
+    /// Recomputes one conversation's charges. No watched conversation's entry may have changed since the last
+    /// [`count`](Self::count).
     pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation) {
         for (author, _) in member_bytes(watched, conversation) {
             self.has_posted.insert(author, true);
@@ -278,7 +292,8 @@ impl UsageTracker {
         }
     }
 
-    /// All charges of an entry. `notices` are the bytes of each member's open notices.
+    /// Returns everything that a watched conversation adds to each party's usage. `notices` gives the size of
+    /// each member's open post notices.
     pub(super) fn charges(
         &self,
         watched: &Watched,
@@ -297,7 +312,8 @@ impl UsageTracker {
         charges
     }
 
-    /// The owner's choice about the other agent of a direct conversation, if there is one.
+    /// Returns the usage row recording that the user knows or has blocked the peer of a direct conversation,
+    /// or `None` if there is no such decision.
     fn choice(&self, watched: &Watched) -> Option<UsageRow> {
         let row = watched.row();
         let peer = watched.peer(&self.local_id)?;
@@ -310,7 +326,7 @@ impl UsageTracker {
         })
     }
 
-    /// Who pays for a stored conversation's bytes.
+    /// Attributes a stored conversation's bytes to the parties that pay for them.
     fn conversation_charges(&self, watched: &Watched, conversation: &Conversation) -> Vec<UsageRow> {
         let mut charges = Vec::new();
         let row = watched.row();
@@ -327,7 +343,8 @@ impl UsageTracker {
             if self.has_own_quota(&author, watched) {
                 let charge = charge_of(&mut charges, Some(self.party(&author)));
                 charge.used_bytes += self.own_bytes(bytes);
-                // The own user is known without a choice, and its quota must grow too.
+                // The local user is known without an explicit decision, but its quota also needs a start time
+                // from which to grow.
                 if self.is_own_user(charge.party) {
                     charge.since_ms = Some(row.created_ms);
                 }
@@ -348,24 +365,25 @@ impl UsageTracker {
         charges
     }
 
-    /// What the entries that are not loaded add to a party's usage; `None` if that was not read.
+    /// Returns the share of a party's usage that comes from unloaded conversations, or `None` if that has not
+    /// been read from the store.
     pub(super) fn unloaded(&self, party: Option<Party>) -> Option<&UsageRow> {
         self.unloaded.get(&party)
     }
 
-    /// Adds a stored usage row. It must include no charge of a loaded entry.
+    /// Registers a stored usage row. It must not include the charges of any loaded conversation.
     pub(super) fn add_usage(&mut self, usage: UsageRow) {
         self.totals.insert(usage.party, usage.clone());
         self.unloaded.insert(usage.party, usage);
     }
 
-    /// Adds an entry's stored charges to the unloaded usage or subtracts them, as `change` does. [`count`](Self::count)
-    /// must follow.
+    /// Adds a conversation's stored charges to the unloaded usage or subtracts them, depending on `change`.
+    /// Call [`count`](Self::count) afterwards.
     pub(super) fn move_charges(&mut self, charges: &[UsageRow], change: fn(&mut UsageRow, &UsageRow)) {
         apply_charges(&mut self.unloaded, charges, change);
     }
 
-    /// Forgets the usage of all but these parties and the strangers.
+    /// Discards all tracked usage except that of `parties` and the strangers' total.
     pub(super) fn retain_usage(&mut self, parties: &[Option<Party>]) {
         for totals in [&mut self.totals, &mut self.unloaded] {
             totals.retain(|party, _| party.is_none() || parties.contains(party));
@@ -382,7 +400,7 @@ fn apply_charges(totals: &mut UsageByParty, charges: &[UsageRow], change: fn(&mu
     }
 }
 
-/// Finds a party's charge, or adds an empty one.
+/// Returns a party's charge, inserting an empty one if there is none.
 fn charge_of(charges: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
     let index = charges
         .iter()

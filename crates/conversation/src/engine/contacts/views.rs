@@ -1,4 +1,4 @@
-//! The invitations and contacts as the store's owner sees them.
+//! Read-only views of pending invitations and contacts, for the host.
 
 use conclave_crypto::{AgentCard, AgentId};
 
@@ -9,26 +9,30 @@ use crate::engine::protocol::Conversations;
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
 
-/// A conversation that a stranger began, and that the owner has not admitted, accepted or answered. Under
-/// [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen), a known agent's new conversation is one too.
+/// A conversation started by a stranger that the user has not admitted, accepted or answered. Under
+/// [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen), a known agent's new conversation also counts as
+/// pending.
 #[derive(Clone, Copy, Debug)]
 pub struct PendingInvitation<'a> {
-    /// Its members.
+    /// The conversation's members.
     pub membership: &'a Membership,
     /// The member that sent the invitation.
     pub beginner: AgentId,
-    /// When the invitation was read, in milliseconds on the context's clock.
+    /// When the invitation was received, in milliseconds on the engine's clock.
     pub received_ms: u64,
-    /// Whether the engine reads the conversation. If not, the invitation waits for the owner or for room.
+    /// Whether the engine is reading the conversation. If not, the invitation is waiting for the user's
+    /// decision or for space in a quota.
     pub is_read: bool,
-    /// Whether the local agent has signed a first post. Such a conversation is never dropped.
+    /// Whether the local agent has signed a first post in the conversation, after which the invitation is
+    /// never evicted.
     pub is_signed: bool,
-    /// The topic, if the secret is known; see [`Engine::preview`](crate::engine::Engine::preview).
+    /// The conversation's topic, if its secret is known; see
+    /// [`Engine::preview`](crate::engine::Engine::preview).
     pub topic: Option<ConversationTopic>,
 }
 
 impl<'a> PendingInvitation<'a> {
-    /// Returns `None` if the entry is no stranger's conversation.
+    /// Returns `watched` as a pending invitation, or `None` if it is not subject to the strangers' limits.
     pub(crate) fn of(watched: &'a Watched) -> Option<Self> {
         watched.is_strangers().then(|| PendingInvitation {
             membership: watched.membership(),
@@ -44,21 +48,24 @@ impl<'a> PendingInvitation<'a> {
 /// A known or blocked agent.
 #[derive(Clone, Copy, Debug)]
 pub struct ContactView<'a> {
-    /// The agent.
+    /// The contact's agent card.
     pub card: &'a AgentCard,
-    /// Whether it is known or blocked.
+    /// Whether the contact is known or blocked.
     pub standing: Standing,
-    /// The estimated bytes of its posts in the store. A program that sleeps counts them before they are packed.
+    /// The estimated size of the contact's posts in the store. A program that sleeps counts their unpacked
+    /// size.
     pub used_bytes: u64,
-    /// The value of `used_bytes` at which its posts wait for the owner, or for the quota to grow.
+    /// The contact's quota. Once `used_bytes` reaches it, the contact's posts are held back until the user
+    /// grants more space or the quota grows.
     pub quota_bytes: u64,
 }
 
-/// The entries that are neither a stranger's conversation nor the direct one with a blocked agent.
+/// Iterates over the watched conversations, excluding strangers' conversations and direct ones with a blocked
+/// agent.
 pub(crate) fn welcome_entries<'a>(local: &Local, topics: &'a Topics) -> impl Iterator<Item = &'a Watched> {
     let mut tracker = UsageTracker::new(&local.card, &local.policy);
     let local_id = local.card.agent_id();
-    // A standing follows from the owner's choices alone.
+    // Standings depend only on the user's decisions, so no conversations need to be counted.
     tracker.count(topics, &Conversations::new());
     topics.iter().filter(move |watched| {
         let is_blocked = |peer: &AgentCard| tracker.usage(&peer.agent_id()).standing == Standing::Blocked;

@@ -1,14 +1,15 @@
-//! A bounded queue for the strangers' envelopes that are over the rate limit. It serves their feeds round robin, one
+//! A bounded queue for strangers' envelopes that exceed the rate limit. Feeds are served round robin, one
 //! envelope at a time, so that one flood cannot starve the other strangers.
 //!
-//! When the backlog is full, the longest feed is closed and later read again from its cursor.
+//! When the backlog is full, the feed with the most queued bytes is closed, and is later read again from its
+//! cursor.
 
 use std::collections::VecDeque;
 
 use crate::engine::io::limits::BACKLOG_BYTES_MAX;
 use crate::engine::io::{Delivered, Feed};
 
-/// The waiting envelopes of one feed, in order.
+/// The queued envelopes of one feed, in order.
 #[derive(Debug)]
 struct Waiting {
     feed: Feed,
@@ -16,7 +17,7 @@ struct Waiting {
     bytes: usize,
 }
 
-/// The strangers' waiting feeds, the next to be served first.
+/// The round-robin queue of strangers' feeds that have rate-limited envelopes. The first is served next.
 #[derive(Debug, Default)]
 pub(super) struct Backlog(Vec<Waiting>);
 
@@ -24,9 +25,9 @@ pub(super) struct Backlog(Vec<Waiting>);
 #[derive(Debug)]
 pub(crate) struct Dequeued {
     pub(crate) feed: Feed,
-    /// `None` if all of the feed's envelopes were dropped for room.
+    /// The feed's next envelope, or `None` if all of its envelopes were dropped because the backlog was full.
     pub(crate) envelope: Option<Delivered>,
-    /// Whether the feed has left the backlog. If it was closed, it must now be read again.
+    /// Whether the feed has left the backlog. If its reader was closed, it must now be restarted.
     pub(crate) is_drained: bool,
 }
 
@@ -47,7 +48,7 @@ impl Backlog {
         self.index_of(feed).is_some()
     }
 
-    /// Drops a feed's waiting envelopes.
+    /// Removes a feed from the backlog, dropping its queued envelopes.
     pub(super) fn remove(&mut self, feed: Feed) {
         if let Some(index) = self.index_of(feed) {
             self.0.remove(index);
@@ -68,7 +69,8 @@ impl Backlog {
         self.0[index].envelopes.push_back(delivered);
     }
 
-    /// If the backlog is over its limit, drops the last envelope of the longest feed and returns that feed.
+    /// If the backlog is over its limit, drops the newest envelope of the feed with the most queued bytes,
+    /// and returns that feed.
     pub(super) fn shed(&mut self) -> Option<Feed> {
         if self.bytes() <= BACKLOG_BYTES_MAX {
             return None;
@@ -78,8 +80,8 @@ impl Backlog {
         Some(longest.feed)
     }
 
-    /// The feeds that may be served next. All conversations have one budget, and only one feed is no conversation. So the
-    /// first two decide.
+    /// Returns the candidates to be served next. The first two feeds suffice, because all conversations share
+    /// one budget and only the invitation feed has a different one.
     pub(super) fn next_feeds(&self) -> impl Iterator<Item = Feed> {
         self.0.iter().take(2).map(|waiting| waiting.feed)
     }

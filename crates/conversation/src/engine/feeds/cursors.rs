@@ -1,4 +1,5 @@
-//! Keeps how far each feed was read. A cursor moves in memory for every envelope, and is stored only when asked.
+//! Tracks how far each feed has been read. A cursor advances in memory with every envelope, and is persisted
+//! only on request.
 
 use conclave_crypto::RouterInstanceId;
 use litemap::LiteMap;
@@ -12,7 +13,7 @@ use crate::store::transition::AdvanceCursor;
 #[derive(Debug)]
 pub(crate) struct Cursors {
     rows: LiteMap<Feed, TransportCursorRow>,
-    /// By how many envelopes the invitation feed's cursor in memory is ahead of the stored one.
+    /// The number of envelopes by which the invitation feed's in-memory cursor is ahead of the persisted one.
     unstored_invitations: u32,
 }
 
@@ -74,14 +75,15 @@ impl Cursors {
         Ok(())
     }
 
-    /// Moves a feed's cursor from the envelope that it was just advanced to, to the position before it.
+    /// Rewinds a feed's cursor, which must have just advanced to `delivered`, to the position before that
+    /// envelope.
     pub(super) fn step_back(&mut self, delivered: &Delivered) {
         if let Some(cursor) = self.rows.get_mut(&delivered.feed) {
             cursor.position = delivered.position.saturating_sub(1);
         }
     }
 
-    /// Stores a feed's cursor.
+    /// Persists a feed's cursor.
     pub(crate) fn store(&self, feed: Feed, builder: &mut StepBuilder<'_>) {
         if let Some(cursor) = self.rows.get(&feed) {
             builder.commit(AdvanceCursor {
@@ -90,14 +92,14 @@ impl Cursors {
         }
     }
 
-    /// Stores the invitation feed's cursor if it has moved.
+    /// Persists the invitation feed's cursor if it has advanced.
     pub(crate) fn store_invitations(&mut self, builder: &mut StepBuilder<'_>) {
         if std::mem::take(&mut self.unstored_invitations) > 0 {
             self.store(Feed::Invitations, builder);
         }
     }
 
-    /// Takes the stored cursor of a conversation that was just loaded.
+    /// Restores the persisted cursor of a conversation that has just been loaded.
     pub(crate) fn restore(&mut self, stored: Option<TransportCursorRow>) {
         if let Some(row) = stored {
             self.rows.insert(row.feed, row);

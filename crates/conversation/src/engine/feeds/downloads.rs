@@ -1,9 +1,10 @@
-//! Limits the bytes that other agents make the endpoint download, with a leaky bucket for each payer (decision 0024). Start
-//! at `Downloads::charge`.
+//! Limits how many bytes other agents can make the endpoint download, using one leaky bucket per payer
+//! (decision 0024). Start at `Downloads::charge`.
 //!
-//! A deployment limits what each agent reads, and all feeds travel on one connection. So a payer that is over its budget is
-//! *paused*: its feeds are closed until its bucket has drained, and their envelopes wait at the backend. A bucket outlasts
-//! the feed, because a member can make the engine read a topic again from its start.
+//! A deployment limits how much each agent reads, and all feeds share one connection. A payer that exceeds
+//! its budget is therefore *paused*: its feeds are closed until its bucket has drained, and their envelopes
+//! wait at the backend. A bucket outlives its feed, because a member can make the engine reread a topic from
+//! the start.
 
 use conclave_crypto::AgentId;
 
@@ -15,17 +16,19 @@ use crate::engine::io::{Feed, LeakyBucket};
 use crate::store::rows::{Budget, StoredBucket};
 use crate::values::ConversationId;
 
-/// Milliseconds between the resumptions of two strangers, so that the downloads of the first are counted before the next.
+/// The interval between resuming one paused stranger and the next, so that each one's downloads are counted
+/// before another resumes.
 const RESUME_INTERVAL_MS: u64 = 1_000;
 
-/// Who pays for a feed's downloads.
+/// The budget that a feed's downloads are charged to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Payer {
-    /// The invitation topic. The sender of junk is unknown.
+    /// The invitation topic as a whole, because junk there cannot be attributed to a sender.
     Invitations,
-    /// The stranger that began the conversation.
+    /// The stranger that started the conversation.
     Stranger(AgentId),
-    /// Any other conversation pays for itself, so that a stranger in a friend's group cannot stop the friend.
+    /// A conversation not started by a stranger. It has its own budget, so that a stranger in a known agent's
+    /// group cannot stall that agent's other conversations.
     Conversation(ConversationId),
 }
 
@@ -46,24 +49,26 @@ impl Payer {
 struct PayerUsage {
     payer: Payer,
     bucket: LeakyBucket,
-    /// All bytes ever charged.
+    /// The total bytes ever charged to the payer.
     bytes: u64,
     is_paused: bool,
 }
 
-/// The payers' budgets, and the feeds that wait for them.
+/// The download budget of each payer, and the feeds waiting for a budget to recover.
 #[derive(Debug, Default)]
 pub(super) struct Downloads {
     payers: Vec<PayerUsage>,
     strangers: LeakyBucket,
-    /// The feeds that are to be read when their payer resumes, oldest first.
+    /// The feeds to restart when their payer resumes, oldest first.
     waiting: Vec<(Feed, Payer)>,
-    /// The stranger that resumed last. Its feeds have queued already, and open at once.
+    /// The stranger that was resumed most recently. Its feeds have already waited their turn, so they open
+    /// immediately.
     last_resumed: Option<Payer>,
 }
 
 impl Downloads {
-    /// Charges a payer, and pauses it if that exceeds its budget or that of all strangers.
+    /// Charges `bytes` to a payer, and pauses it if that exceeds its own budget or the strangers' shared
+    /// budget. A stranger that has downloaded little so far is not paused for the shared budget.
     pub(super) fn charge(&mut self, payer: Payer, bytes: u64, now_ms: u64) {
         let is_scarce = payer.is_stranger()
             && self.strangers.add(STRANGERS_DOWNLOADS.cost_ms(bytes), now_ms)
@@ -77,7 +82,8 @@ impl Downloads {
         usage.is_paused |= is_over || (is_scarce && usage.bytes > NEWCOMER_DOWNLOAD_BYTES_MAX);
     }
 
-    /// Returns whether a feed may be read now. If not, [`resume`](Self::resume) returns it later.
+    /// Returns whether a feed may be read now. If not, it is queued, and [`resume`](Self::resume) returns it
+    /// later.
     pub(super) fn admits(&mut self, feed: Feed, payer: Payer, now_ms: u64) -> bool {
         if self.waiting.contains(&(feed, payer)) {
             return false;
@@ -91,9 +97,9 @@ impl Downloads {
         false
     }
 
-    /// Like [`admits`](Self::admits), for a feed that has no reader. A new name costs nothing, so while all strangers are
-    /// over their budget, even one with an empty bucket must queue. Unlike a paused one, it does not wait for their common
-    /// bucket to drain.
+    /// Like [`admits`](Self::admits), but for a feed that has no reader yet. New names are free, so while the
+    /// strangers' shared budget is exceeded, even a stranger with an empty bucket must queue. Unlike a paused
+    /// stranger, it does not have to wait for the shared bucket to drain.
     pub(super) fn admits_new(&mut self, feed: Feed, payer: Payer, now_ms: u64) -> bool {
         if !self.admits(feed, payer, now_ms) {
             return false;
@@ -107,13 +113,13 @@ impl Downloads {
         !must_queue
     }
 
-    /// Notes that a feed is no longer to be read.
+    /// Removes a feed from the queue of feeds waiting to resume.
     pub(super) fn remove(&mut self, feed: Feed) {
         self.waiting.retain(|(waiting, _)| *waiting != feed);
     }
 
-    /// Returns the waiting feeds whose payers' buckets have drained. Of the strangers, only the one that has waited longest
-    /// resumes.
+    /// Dequeues and returns the waiting feeds whose payers' buckets have drained. At most one stranger
+    /// resumes per call: the one that has waited longest.
     pub(super) fn resume(&mut self, now_ms: u64) -> Vec<Feed> {
         let mut resumed = Vec::new();
         let mut stranger = None;
@@ -131,15 +137,15 @@ impl Downloads {
         resumed
     }
 
-    /// When to call [`resume`](Self::resume) next, if a feed waits.
+    /// Returns when to call [`resume`](Self::resume) next, or `None` if no feed is waiting.
     pub(super) fn resumes_at_ms(&mut self, now_ms: u64) -> Option<u64> {
         let waits = (0..self.waiting.len()).map(|index| self.wait_ms(self.waiting[index].1, now_ms));
         let at_ms = now_ms + waits.min()?;
-        // On a fixed grid, so that setting the timer again and again does not postpone it.
+        // Align to a fixed grid, so that repeatedly setting the timer does not postpone it.
         Some((at_ms + 1).next_multiple_of(RESUME_INTERVAL_MS))
     }
 
-    /// Appends the levels of all buckets.
+    /// Appends the levels of all download buckets to `buckets`, so that they can be persisted.
     pub(super) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         buckets.push(StoredBucket::total(
             Budget::Downloads,
@@ -156,8 +162,8 @@ impl Downloads {
         }
     }
 
-    /// Restores a level that was counted at `counted_ms`, if it is for downloads. A payer that was over its budget is
-    /// paused.
+    /// Restores a download bucket's level as measured at `counted_ms`, and pauses its payer if it was over
+    /// budget. Ignores buckets of other budgets.
     pub(super) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let payer = match (stored.budget, stored.agent_id, stored.conversation_id) {
             (Budget::InvitationDownloads, ..) => Payer::Invitations,
@@ -174,7 +180,8 @@ impl Downloads {
         usage.is_paused = usage.bucket.add(stored.level_ms, counted_ms) > payer.rate().burst_ms();
     }
 
-    /// A paused payer waits for a whole burst. Each stop wastes the bytes that are on their way, so stops must be rare.
+    /// Returns how long a paused payer must still wait, or 0 if it is not paused. It waits until a full burst
+    /// is available again, because every pause wastes the bytes in flight and so must be rare.
     fn wait_ms(&mut self, payer: Payer, now_ms: u64) -> u64 {
         let Some(index) = self.index_of(payer).filter(|index| self.payers[*index].is_paused) else {
             return 0;

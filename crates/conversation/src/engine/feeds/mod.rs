@@ -1,7 +1,7 @@
 //! Tells the shell which feeds to read, and decides when a delivered envelope is handled. Start at `Feeds`.
 //!
-//! A *feed* is a topic that the engine reads: the agent's invitations, or one conversation. This part does not look into
-//! envelopes. The engine says which feeds are strangers'.
+//! A *feed* is a topic that the engine reads: either the agent's invitations or one conversation. This module
+//! never inspects the contents of envelopes, and relies on the engine to say which feeds belong to strangers.
 
 mod backlog;
 mod cursors;
@@ -27,24 +27,26 @@ use crate::values::{ConversationId, PostIntent};
 pub(crate) use self::downloads::Payer;
 pub(crate) use self::scanner::Scanner;
 
-/// One feed that the shell reads.
+/// The state of a feed that the shell is currently reading.
 #[derive(Debug)]
 struct Reader {
-    /// The number that the shell passes back with each envelope.
+    /// The reader's id, which the shell passes back with each envelope.
     reading: u64,
-    /// `None` if the feed's downloads are not limited.
+    /// The download budget that the feed is charged to, or `None` if its downloads are not limited.
     payer: Option<Payer>,
     scanner: Scanner,
-    /// The posts that are shown before they are read, oldest first, each with the position of its envelope.
+    /// The preview: posts shown before the reader has reached them, oldest first, each with its envelope's
+    /// position.
     preview: Vec<(u64, PostIntent)>,
 }
 
-/// Something that a reader has opened.
+/// An envelope or message that a reader has already opened, remembered so that duplicates can be dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Opened {
     /// An envelope with this nonce.
     Envelope([u8; 12]),
-    /// A message with a valid signature and a true hint. Any member can put it into another envelope.
+    /// A message with a valid signature and a correct hint. It is tracked separately because any member can
+    /// republish it in another envelope.
     Message(AgentId, MessageId),
 }
 
@@ -54,7 +56,7 @@ pub(crate) struct Feeds {
     cursors: Cursors,
     readers: LiteMap<Feed, Reader>,
     next_reading: u64,
-    /// The latest envelopes and messages that opened, each with its reader, oldest first.
+    /// The most recently opened envelopes and messages, each with its reader's id, oldest first.
     opened: VecDeque<(u64, Opened)>,
     pacer: Pacer,
     backlog: Backlog,
@@ -62,7 +64,7 @@ pub(crate) struct Feeds {
 }
 
 impl Feeds {
-    /// Starts at the stored cursors, and reads nothing yet.
+    /// Creates the feed state from the stored cursors, without starting any reader.
     pub(crate) fn new(cursors: Vec<TransportCursorRow>) -> Self {
         Feeds {
             cursors: Cursors::new(cursors),
@@ -83,40 +85,46 @@ impl Feeds {
         &mut self.cursors
     }
 
-    /// The strangers' budgets, which also pay for what the engine sends in their conversations.
+    /// Returns the strangers' rate limiter, which is also charged for what the engine sends in their
+    /// conversations.
     pub(crate) fn pacer_mut(&mut self) -> &mut Pacer {
         &mut self.pacer
     }
 
-    /// Appends the levels of the buckets that limit downloads, and publishes in strangers' conversations.
+    /// Appends to `buckets` the levels of the leaky buckets that limit downloads and that limit publishing in
+    /// strangers' conversations.
     pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         self.downloads.list(buckets, now_ms);
         self.pacer.list(buckets, now_ms);
     }
 
-    /// Restores a level that was counted at `counted_ms`, if it is one of those.
+    /// Restores a bucket level saved by `list_buckets` and measured at `counted_ms`. Ignores buckets of other
+    /// budgets.
     pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
         self.downloads.restore(bucket, counted_ms);
         self.pacer.restore(bucket, counted_ms);
     }
 
-    /// The number of a feed's reader, if the feed is read.
+    /// Returns the id of a feed's reader, or `None` if the feed is not being read.
     pub(crate) fn reading(&self, feed: Feed) -> Option<u64> {
         Some(self.readers.get(&feed)?.reading)
     }
 
-    /// The search in the unread envelopes of a feed that is read. It ends with the reader.
+    /// Returns the scanner that searches a feed's unread envelopes for certified records. It exists only
+    /// while the feed is being read.
     pub(crate) fn scanner_mut(&mut self, feed: Feed) -> Option<&mut Scanner> {
         Some(&mut self.readers.get_mut(&feed)?.scanner)
     }
 
-    /// The posts that a conversation shows before they are read. They end with its reader.
+    /// Returns a conversation's preview: the posts shown before its reader has reached them. The preview is
+    /// discarded with the reader.
     pub(crate) fn preview(&self, id: ConversationId) -> &[(u64, PostIntent)] {
         let reader = self.readers.get(&Feed::Conversation(id));
         reader.map_or(&[], |reader| &reader.preview)
     }
 
-    /// Replaces those posts if the conversation is read, and reports a change.
+    /// Replaces the preview of a conversation that is being read, and emits `Effect::Preview` if it has
+    /// changed.
     pub(crate) fn set_preview(
         &mut self,
         conversation_id: ConversationId,
@@ -133,7 +141,8 @@ impl Feeds {
         }
     }
 
-    /// Asks the shell to read a feed after its cursor, unless its payer is paused. A feed that is read keeps its reader.
+    /// Tells the shell to read a feed from its cursor, unless the feed's `payer` is paused for exceeding its
+    /// download budget. A feed that is already being read keeps its reader.
     pub(crate) fn start(
         &mut self,
         feed: Feed,
@@ -170,7 +179,8 @@ impl Feeds {
         }
     }
 
-    /// Closes a feed that has more to deliver, and charges its payer for the page that is on its way.
+    /// Closes a feed that still has envelopes to deliver, and charges its payer for the page that is already
+    /// in flight.
     fn cut_off(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         if let Some(payer) = self.readers.get(&feed).and_then(|reader| reader.payer) {
             self.downloads.charge(payer, STOPPED_READER_BYTES, builder.now_ms);
@@ -178,7 +188,7 @@ impl Feeds {
         self.close(feed, builder);
     }
 
-    /// Charges the payer of a feed that is read, and closes the feed if the payer is over its budget.
+    /// Charges downloaded bytes to an open feed's payer, and closes the feed if the payer is over its budget.
     pub(crate) fn charge_download(&mut self, feed: Feed, bytes: u64, builder: &mut StepBuilder<'_>) {
         if let Some(payer) = self.readers.get(&feed).and_then(|reader| reader.payer) {
             self.downloads.charge(payer, bytes, builder.now_ms);
@@ -186,7 +196,8 @@ impl Feeds {
         }
     }
 
-    /// Closes a feed if its payer must wait, and returns whether it must.
+    /// Closes a feed if its payer must wait for its download budget to recover. Returns whether the feed was
+    /// paused.
     fn pause(&mut self, feed: Feed, payer: Payer, builder: &mut StepBuilder<'_>) -> bool {
         let is_admitted = match self.reading(feed) {
             Some(_) => self.downloads.admits(feed, payer, builder.now_ms),
@@ -200,10 +211,10 @@ impl Feeds {
         true
     }
 
-    /// Handles the timer of the paused payers. Returns the feeds to [`start`](Self::start) again.
+    /// Handles the timer for resuming paused downloads. Returns the feeds to [`start`](Self::start) again.
     pub(crate) fn resume(&mut self, builder: &mut StepBuilder<'_>) -> Vec<Feed> {
         let mut feeds = self.downloads.resume(builder.now_ms);
-        // A feed in the backlog starts again when it leaves the backlog.
+        // A feed in the backlog is restarted when it leaves the backlog.
         feeds.retain(|feed| !self.is_waiting(*feed));
         self.schedule_resuming(builder);
         feeds
@@ -215,14 +226,16 @@ impl Feeds {
         }
     }
 
-    /// Stops reading a feed, and drops its waiting envelopes. They are read again from the cursor.
+    /// Stops reading a feed and drops its queued envelopes. They are fetched again from the cursor when
+    /// reading resumes.
     pub(crate) fn stop(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         self.backlog.remove(feed);
         self.downloads.remove(feed);
         self.close(feed, builder);
     }
 
-    /// Stops reading all feeds. Envelopes of an old Router instance may still be on their way; new readers tell them apart.
+    /// Stops reading all feeds. Envelopes from an old Router instance may still be in flight, but can be
+    /// recognised because new readers get new ids.
     pub(crate) fn stop_all(&mut self, builder: &mut StepBuilder<'_>) {
         self.backlog = Backlog::default();
         while let Some((feed, _)) = self.readers.last() {
@@ -230,30 +243,32 @@ impl Feeds {
         }
     }
 
-    /// Stops reading a feed, and forgets how far it was read.
+    /// Stops reading a feed and discards its cursor.
     pub(crate) fn leave(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         self.stop(feed, builder);
         self.cursors.forget(feed);
     }
 
-    /// Leaves a feed's topic because a member named another. The feed's payer is charged for the stopped reader.
+    /// Leaves a feed's topic because a member has sent a secret for a different one. The feed's payer is
+    /// charged for the interrupted download.
     pub(crate) fn change_topic(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         self.cut_off(feed, builder);
         self.leave(feed, builder);
     }
 
-    /// Stops reading a feed at an envelope that was not handled. That envelope comes first when the feed is read again.
+    /// Stops reading a feed and rewinds its cursor, so that the unhandled envelope `delivered` is the first
+    /// to arrive when reading resumes.
     pub(crate) fn put_back(&mut self, delivered: &Delivered, builder: &mut StepBuilder<'_>) {
         self.stop(delivered.feed, builder);
         self.cursors.step_back(delivered);
     }
 
-    /// Whether this reader has recently opened it.
+    /// Returns whether the reader `reading` has recently opened this envelope or message.
     pub(crate) fn has_opened(&self, reading: u64, opened: Opened) -> bool {
         self.opened.contains(&(reading, opened))
     }
 
-    /// Notes that an envelope or a message opened, so that its repetitions are dropped.
+    /// Records that an envelope or message was opened successfully, so that duplicates are dropped.
     pub(crate) fn on_opened(&mut self, reading: u64, opened: Opened) {
         if self.opened.len() >= REMEMBERED_OPENED_MAX {
             self.opened.pop_front();
@@ -261,17 +276,18 @@ impl Feeds {
         self.opened.push_back((reading, opened));
     }
 
-    /// Whether a feed waits in the backlog.
+    /// Returns whether a feed is queued in the backlog of rate-limited envelopes.
     pub(crate) fn is_waiting(&self, feed: Feed) -> bool {
         self.backlog.contains(feed)
     }
 
-    /// The bytes of all envelopes that wait in the backlog.
+    /// Returns the total size of the envelopes queued in the backlog.
     pub(crate) fn backlog_bytes(&self) -> usize {
         self.backlog.bytes()
     }
 
-    /// Returns an envelope of a stranger's feed if it may be handled now. Otherwise adds it to the backlog.
+    /// Applies the rate limit to an envelope from a stranger's feed. Returns the envelope if it may be
+    /// handled now, and otherwise queues it in the backlog.
     pub(crate) fn admit(
         &mut self,
         mut delivered: Delivered,
@@ -283,7 +299,8 @@ impl Feeds {
             Feed::Conversation(_) => FRAME_BYTES_MAX,
         };
         if delivered.data.len() > bytes_max {
-            // It is refused unread, so its size must take neither time nor room from others.
+            // An oversized envelope is rejected unread, so discard its data before it uses up time or backlog
+            // space that others need.
             delivered.data = Vec::new();
         }
         let is_waiting = self.is_waiting(delivered.feed);
@@ -303,8 +320,8 @@ impl Feeds {
         None
     }
 
-    /// Serves the next feed of the backlog, if the budget allows. Call [`schedule_backlog`](Self::schedule_backlog) after
-    /// handling it.
+    /// Serves the next feed of the backlog, if the budget allows. Call
+    /// [`schedule_backlog`](Self::schedule_backlog) after handling it.
     pub(crate) fn dequeue(&mut self, now_ms: u64) -> Option<Dequeued> {
         let feed = self.next_ready(now_ms)?;
         let dequeued = self.backlog.dequeue(feed)?;
@@ -321,7 +338,7 @@ impl Feeds {
             .find(|feed| self.pacer.wait_ms(*feed, now_ms) == 0)
     }
 
-    /// Sets the backlog's timer, if a feed waits.
+    /// Sets the timer for serving the backlog, if any feed is queued.
     pub(crate) fn schedule_backlog(&mut self, builder: &mut StepBuilder<'_>) {
         let waits = self
             .backlog

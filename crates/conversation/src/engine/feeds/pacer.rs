@@ -1,6 +1,7 @@
-//! Limits the CPU time and the publishes that all strangers together can cause, with leaky buckets (decision 0024).
+//! Uses leaky buckets to limit the CPU time and the publishes that all strangers together can cause (decision
+//! 0024).
 //!
-//! The engine cannot measure time within a step, so it charges estimates for a browser.
+//! The engine cannot measure time within a step, so it charges estimates of what the work costs in a browser.
 
 use crate::engine::io::limits::{
     INVITATIONS_PER_SECOND_MAX, STRANGERS_ANSWER_INTERVAL_MS, STRANGERS_ANSWERS_BURST, STRANGERS_BURST_MS,
@@ -10,36 +11,38 @@ use crate::engine::io::{Delivered, Feed, LeakyBucket};
 use crate::engine::outbox::{Bundle, Purpose};
 use crate::store::rows::{Budget, StoredBucket};
 
-/// Estimated microseconds to handle an envelope, besides its messages. That covers an invitation or a topic signature.
+/// Estimated microseconds to handle an envelope, excluding its messages. This is enough to cover an
+/// invitation or a topic signature.
 const RECEIVING_US: u64 = 1_000;
 /// Estimated microseconds to open one message of an envelope and verify its sender, or to seal one.
 const MESSAGE_US: u64 = 500;
-/// Estimated microseconds for each KiB received: it may hold one more card or signature.
+/// Estimated microseconds per KiB received, since each KiB can hold another agent card or signature to
+/// verify.
 const KIB_US: u64 = 200;
 /// Estimated microseconds to sign, encrypt and publish an envelope.
 const SENDING_US: u64 = 2_000;
-/// The clock time that pays for a full burst.
+/// The capacity of the CPU time bucket: the wall-clock time that it takes to earn a full burst of work.
 const BURST_CLOCK_MS: u64 = STRANGERS_BURST_MS * STRANGERS_TIME_DIVISOR;
 const INVITATION_INTERVAL_MS: u64 = 1_000 / INVITATIONS_PER_SECOND_MAX;
-/// The level up to which one more invitation is opened.
+/// The highest level of the invitation bucket at which another invitation may still be opened.
 const INVITATIONS_BURST_MS: u64 = 1_000 - INVITATION_INTERVAL_MS;
-/// Waiting invitations are opened in groups of this many, because waking an idle thread for each is expensive.
+/// The batch size for opening queued invitations, because waking an idle thread for each one is expensive.
 const INVITATIONS_PER_WAKE: u64 = INVITATIONS_PER_SECOND_MAX;
 
-/// The strangers' budgets.
+/// The rate limits on CPU time and publishing that all strangers share.
 #[derive(Debug, Default)]
 pub(crate) struct Pacer {
     work: LeakyBucket,
-    /// Invitations that we open.
+    /// Limits how many invitations we open.
     invitations: LeakyBucket,
-    /// Invitations and notices that we send.
+    /// Limits the announcements that we send, such as invitations and quota notices.
     answers: LeakyBucket,
-    /// Catch-up answers that we send; a byte costs a millisecond.
+    /// Limits the catch-up responses that we send. Each byte adds a millisecond to the level.
     catch_up: LeakyBucket,
 }
 
 impl Pacer {
-    /// How many milliseconds the next envelope of a feed must wait.
+    /// Returns how many milliseconds a feed's next envelope must wait before it may be handled.
     pub(super) fn wait_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
         let work_ms = self.work.wait_ms(BURST_CLOCK_MS, now_ms);
         match feed {
@@ -48,7 +51,8 @@ impl Pacer {
         }
     }
 
-    /// Like `wait_ms`, but once the invitations' budget is used up, waits until it allows a whole group.
+    /// Like `wait_ms`, but once the invitation budget is exhausted, waits until a whole batch of invitations
+    /// can be opened.
     pub(super) fn sleep_ms(&mut self, feed: Feed, now_ms: u64) -> u64 {
         let wait_ms = self.wait_ms(feed, now_ms);
         let next_ms = self.invitations.wait_ms(INVITATIONS_BURST_MS, now_ms);
@@ -58,7 +62,8 @@ impl Pacer {
         wait_ms.max(next_ms + (INVITATIONS_PER_WAKE - 1) * INVITATION_INTERVAL_MS)
     }
 
-    /// An announcement may overdraw the budget of time by a second, or a flood of envelopes would starve it.
+    /// Returns how long an announcement in a stranger's conversation must wait. It may overdraw the CPU time
+    /// budget by a second, because a flood of envelopes would otherwise starve it.
     pub(crate) fn announcing_wait_ms(&mut self, now_ms: u64) -> u64 {
         let answers_ms = self
             .answers
@@ -76,8 +81,8 @@ impl Pacer {
         self.catch_up.wait_ms(STRANGERS_CATCH_UP_BYTES_MAX, now_ms) == 0
     }
 
-    /// Charges for a bundle whose first message has this `purpose`. A stranger's short catch-up request can cause a long
-    /// answer.
+    /// Charges for publishing a bundle whose first message has this `purpose`. Catch-up responses are also
+    /// charged by size, because a stranger's short request can trigger a long response.
     pub(crate) fn charge_bundle(&mut self, bundle: &Bundle, purpose: Purpose, now_ms: u64) {
         for envelope in bundle.envelopes() {
             self.charge_bytes(envelope.data.len(), now_ms);
@@ -88,7 +93,8 @@ impl Pacer {
         }
     }
 
-    /// Appends the levels of the buckets that limit sending. The others drain within seconds, and are not worth storing.
+    /// Appends the levels of the buckets that limit sending to `buckets`. The other buckets drain within
+    /// seconds, so they are not worth persisting.
     pub(super) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         buckets.extend([
             StoredBucket::total(Budget::StrangersAnswers, self.catch_up.wait_ms(0, now_ms)),
@@ -116,7 +122,8 @@ impl Pacer {
         self.charge_bytes(delivered.data.len(), now_ms);
     }
 
-    /// Charges for opening a message. Each statement that is rebuilt from a short form costs as much as a KiB of text.
+    /// Charges for opening a message. Each statement that is rebuilt from a short form costs as much as a KiB
+    /// of text.
     pub(crate) fn charge_message(&mut self, rebuilt_statements: usize, now_ms: u64) {
         self.charge(MESSAGE_US + rebuilt_statements as u64 * KIB_US, now_ms);
     }

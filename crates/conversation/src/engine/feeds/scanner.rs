@@ -1,22 +1,25 @@
-//! Scans a feed's unread envelopes for certified records, so that a member that is behind can apply them early (decision
-//! 0032).
+//! Scans a feed's unread envelopes for certified records, so that a member that is behind can apply them
+//! early (decision 0032).
 //!
-//! Each envelope is searched once. So whatever a member writes, the look-ahead opens at most one message of it.
+//! Each envelope is scanned only once, so the look-ahead opens at most one message per envelope, whatever a
+//! member publishes.
 
 use crate::binding::{Hint, HintedMessage};
 use crate::verification::VerifiedCertifiedRecord;
 
-/// Opens a message, and returns its record if that is certified.
+/// A callback that opens a message, and returns the certified record that it contains, if any.
 type Open<'a> = &'a mut dyn FnMut(&HintedMessage) -> Option<VerifiedCertifiedRecord>;
 
-/// The search in one feed. What it has found comes with the position of its envelope.
+/// The state of the look-ahead scan for certified records in one feed. Each result is kept with its
+/// envelope's position.
 #[derive(Debug, Default)]
 pub(crate) struct Scanner {
-    /// The position of the last envelope that was searched or read.
+    /// The position of the last envelope that was scanned or read.
     position: u64,
-    /// The only head so far. A member that is present often finds one, and one alone is of no use.
+    /// The only head message found so far, left unopened until a second one appears. A member that is up to
+    /// date often finds one, and a single record cannot be applied early.
     unopened: Option<(u64, HintedMessage)>,
-    /// At most two, in the Router's order.
+    /// The verified records found so far: at most two, in Router order.
     records: Vec<(u64, VerifiedCertifiedRecord)>,
 }
 
@@ -25,7 +28,8 @@ fn hint_of(record: &VerifiedCertifiedRecord) -> Hint {
 }
 
 impl Scanner {
-    /// Forgets the heads that are known by now, and those that the reader has reached at `position`.
+    /// Advances the scan to the reader's `position`, discarding the heads that the reader has reached or that
+    /// are now known.
     pub(crate) fn catch_up(&mut self, position: u64, is_known: &dyn Fn(Hint) -> bool) {
         let is_ahead = |at: u64, hint| at > position && !is_known(hint);
         self.position = self.position.max(position);
@@ -33,13 +37,15 @@ impl Scanner {
         self.records.retain(|(at, record)| is_ahead(*at, hint_of(record)));
     }
 
-    /// The position after which the search goes on. `None` while it has two records: if they do not follow the head,
-    /// the search waits for the reader, and so keeps the later envelopes for when they can be used.
+    /// Returns the position after which the scan continues, or `None` while it holds two records. If those
+    /// records do not follow the local head, the scan waits for the reader, which saves the later envelopes
+    /// until they can be used.
     pub(crate) fn searches_after(&self) -> Option<u64> {
         (self.records.len() < 2).then_some(self.position)
     }
 
-    /// Notes that the envelope at `position` was searched, and takes the unknown head that it claims to have.
+    /// Records that the envelope at `position` has been scanned. `head` is the message in it whose hint
+    /// claims an unknown certified record, if any.
     pub(crate) fn on_searched(&mut self, position: u64, head: Option<HintedMessage>, open: Open<'_>) {
         self.position = position;
         let Some(head) = head else { return };
@@ -51,7 +57,8 @@ impl Scanner {
             .into_iter()
             .flatten()
         {
-            // Only a verified record makes its copies needless. A false hint must not hide the true message.
+            // Skip a duplicate only if its record has been verified, so that a false hint cannot hide the
+            // genuine message.
             if self
                 .records
                 .iter()
@@ -62,7 +69,7 @@ impl Scanner {
         }
     }
 
-    /// The next two records, once both are found.
+    /// Returns the next two certified records, once both have been found.
     pub(crate) fn pair(&self) -> Option<(&VerifiedCertifiedRecord, &VerifiedCertifiedRecord)> {
         match self.records.as_slice() {
             [(_, first), (_, second)] => Some((first, second)),

@@ -1,4 +1,5 @@
-//! Applies the owner's choices about invitations and agents. Start at `choose`.
+//! Applies the user's decisions about invitations and agents, such as accepting or blocking them. Start at
+//! `choose`.
 
 use conclave_crypto::AgentCard;
 
@@ -11,7 +12,8 @@ use crate::store::rows::Consent;
 
 impl Engine {
     pub(crate) fn choose(&mut self, choice: Choice, builder: &mut StepBuilder<'_>) {
-        // The host must not take a choice for stored that is not.
+        // Stop the engine if loading fails, so that the host never assumes a choice was persisted when it was
+        // not.
         let loaded = self.ensure_loaded_for(&choice, builder);
         if self.or_stop(loaded).is_err() {
             return;
@@ -41,12 +43,12 @@ impl Engine {
         }
     }
 
-    /// Whether a membership has the local agent's own card.
+    /// Returns whether `membership` contains the local agent's exact card.
     pub(super) fn is_member(&self, membership: &Membership) -> bool {
         membership.card(&self.shared.local_id()) == Some(&self.shared.local().card)
     }
 
-    /// Accepts a conversation and makes its members known.
+    /// Accepts a conversation and marks its members as known.
     pub(super) fn accept(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
         self.set_consent(membership, Consent::Accepted, builder);
         for card in membership.cards() {
@@ -60,11 +62,11 @@ impl Engine {
         }
     }
 
-    /// Makes a member of an accepted conversation known.
+    /// Marks a member of an accepted conversation as known, unless it is blocked.
     fn meet(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
         let is_missing = match self.contacts.standing_of(Party::of(card)) {
             Standing::Stranger => true,
-            // Each device has a direct topic of its own, which a contact expects us to read.
+            // Each device of a known user has its own direct topic, which that device expects us to read.
             Standing::Known => card.user().is_some(),
             Standing::Blocked => false,
         };
@@ -73,7 +75,8 @@ impl Engine {
         }
     }
 
-    /// Makes the other agent of a direct conversation known. An owner who chooses each conversation has not chosen this one.
+    /// Marks the peer of a direct conversation as known. Under `Accept::OnlyChosen` this does not accept the
+    /// conversation itself, which the user must still choose.
     fn make_known(&mut self, direct: &Membership, builder: &mut StepBuilder<'_>) {
         if self.shared.local().policy.accept != Accept::OnlyChosen {
             return self.set_consent(direct, Consent::Accepted, builder);
@@ -101,7 +104,7 @@ impl Engine {
         }
     }
 
-    /// Lifts the block of each agent of a party.
+    /// Unblocks every agent of a party.
     fn unblock(&mut self, party: Party, builder: &mut StepBuilder<'_>) {
         let local_id = self.shared.local_id();
         let is_blocked = |entry: &&Watched| {
@@ -121,7 +124,7 @@ impl Engine {
         }
     }
 
-    /// Gives a new quota to each member whose quota is used up.
+    /// Grants a fresh quota to each member whose quota is exhausted.
     fn renew_quotas(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
         // Accepting may have moved bytes from the strangers' quota to the members' own.
         self.contacts.count(&self.topics, &self.conversations);
@@ -150,7 +153,8 @@ impl Engine {
         }
     }
 
-    /// Finds a conversation's entry, or adds one if it may have one.
+    /// Returns a conversation's entry, creating it if necessary. Returns `None` if the conversation has been
+    /// forgotten.
     fn entry(&mut self, membership: &Membership, now_ms: u64) -> Option<&mut Watched> {
         if !self.may_have_entry(membership.conversation_id()) {
             return None;

@@ -1,7 +1,9 @@
-//! Handles connections to the Router and changes of its instance, and decides when conversations wake.
+//! Handles connections to the Router and changes of Router instance, and decides when dormant conversations
+//! wake.
 //!
-//! Waking sends messages. Strangers can leave thousands of conversations behind, and a blocked agent must not see that
-//! the owner is online. So such a conversation stays dormant until it is read and a member or the owner writes to it.
+//! Waking a conversation sends messages. Strangers can abandon thousands of conversations, and a blocked
+//! agent must not learn that the user is online, so such conversations stay dormant until they are being read
+//! and a member or the user writes to them.
 
 use conclave_crypto::RouterInstanceId;
 
@@ -12,7 +14,7 @@ use crate::engine::topics::Watched;
 use crate::values::ConversationId;
 
 impl Engine {
-    /// Handles a connection to the Router or a change of its instance. Starts recovery where needed.
+    /// Handles a connection to the Router or a change of Router instance, and starts recovery where needed.
     pub(crate) fn attach(&mut self, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
         let before = self.shared.connect(instance);
         if before == Some(instance) {
@@ -41,7 +43,8 @@ impl Engine {
         }
     }
 
-    /// Wakes all conversations that are read, except the older ones of strangers.
+    /// Wakes all conversations that are being read, but only the newest `STRANGERS_WOKEN_MAX` of those
+    /// started by strangers.
     fn wake_all(&mut self, builder: &mut StepBuilder<'_>) {
         let mut strangers = 0;
         for id in self
@@ -58,8 +61,9 @@ impl Engine {
         }
     }
 
-    /// Wakes a conversation that nobody has written to. A program that sleeps does so at every start, so its entry remembers
-    /// that it has asked to catch up.
+    /// Wakes a conversation unprompted, when neither a member nor the host has written to it. A program that
+    /// sleeps does this on every start, so the conversation's entry records that a catch-up has already been
+    /// requested.
     pub(crate) fn open_conversation(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         let (Some(conversation), Some(watched)) = (self.conversations.get_mut(id), self.topics.get_mut(id))
         else {

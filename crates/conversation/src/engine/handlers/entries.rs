@@ -1,6 +1,7 @@
-//! Stores the entries of `topics`, and opens and closes their feeds as `contacts` decides. Start at `review`.
+//! Persists the entries of `topics`, and opens and closes their feeds as `contacts` decides. Start at
+//! `review`.
 //!
-//! An *entry* is the engine's row about one conversation, pending invitation or contact.
+//! An *entry* is the engine's row for one watched conversation, pending invitation or contact.
 
 use conclave_crypto::invitation_topic;
 
@@ -12,7 +13,8 @@ use crate::store::transition::{UnwatchConversation, WatchConversation};
 use crate::values::ConversationId;
 
 impl Engine {
-    /// Decides again which conversations are read, if the step changed an entry, locked a post or certified one.
+    /// Re-evaluates which conversations are read, if this step changed an entry, or locked or certified a
+    /// post.
     pub(crate) fn review(&mut self, builder: &mut StepBuilder<'_>) {
         let advanced = self.shared.take_advanced();
         for id in &advanced {
@@ -36,7 +38,8 @@ impl Engine {
                 entry.on_use(builder.now_ms);
             }
             self.store_summary(id, builder);
-            // Waiting envelopes are read again from the cursor, so an accepted conversation waits for no stranger.
+            // Also stop a feed that is in the backlog: it is reread from its cursor, so a newly accepted
+            // conversation does not queue behind strangers.
             let feed = Feed::Conversation(id);
             if verdict != Verdict::Read || self.feeds.is_waiting(feed) {
                 self.feeds.stop(feed, builder);
@@ -48,7 +51,7 @@ impl Engine {
         self.open_topics(opened, builder);
     }
 
-    /// Stores an entry. The end of the step decides again which topics to read.
+    /// Persists a conversation's entry. Which topics to read is then re-evaluated at the end of the step.
     pub(super) fn save(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         let Some(watched) = self.topics.get(id) else {
             return;
@@ -60,7 +63,8 @@ impl Engine {
         self.contacts.on_change();
     }
 
-    /// Drops the entry of a conversation that is not stored.
+    /// Deletes a watched conversation's entry and stops reading its feed. The conversation itself must not be
+    /// stored.
     pub(super) fn drop_entry(&mut self, conversation_id: ConversationId, builder: &mut StepBuilder<'_>) {
         assert!(
             !self.conversations.contains_key(&conversation_id),
@@ -71,7 +75,7 @@ impl Engine {
         builder.commit(UnwatchConversation { conversation_id });
     }
 
-    /// Drops all that the parts have in memory about a conversation, as a crash would.
+    /// Discards all in-memory state for a conversation, as a crash would.
     pub(crate) fn remove(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         self.conversations.remove(&id);
         self.topics.remove(&id);
@@ -94,7 +98,7 @@ impl Engine {
         }
     }
 
-    /// Starts reading conversations and sends what is due in them.
+    /// Starts reading the given conversations, and sends whatever is due in them.
     pub(super) fn open_topics(&mut self, ids: Vec<ConversationId>, builder: &mut StepBuilder<'_>) {
         for id in self.topics.by_priority(ids) {
             let is_wanted = |watched: &Watched| watched.is_read() && !watched.is_strangers();
@@ -109,7 +113,8 @@ impl Engine {
         }
     }
 
-    /// Asks the shell to read a feed after its cursor, if the feed is to be read and its topic is known.
+    /// Tells the shell to read a feed from its cursor, provided that the feed should be read and its topic is
+    /// known.
     pub(crate) fn start_reading(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         let topic = match feed {
             Feed::Invitations => Some(invitation_topic::of(self.shared.local_id()).to_vec()),
@@ -123,7 +128,8 @@ impl Engine {
         }
     }
 
-    /// Who pays for a feed's downloads. Nobody does where the clock stands still.
+    /// Returns the budget that a feed's downloads are charged to, or `None` if pacing is disabled, as it is
+    /// in tests with a frozen clock.
     fn payer(&self, feed: Feed) -> Option<Payer> {
         let payer = match feed {
             Feed::Invitations => Payer::Invitations,

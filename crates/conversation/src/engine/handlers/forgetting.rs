@@ -1,4 +1,5 @@
-//! Deletes a direct conversation for ever, and keeps it from beginning again (decision 0082). Start at `forget`.
+//! Permanently deletes a direct conversation, and prevents it from being started again (decision 0082). Start
+//! at `forget`.
 
 use conclave_crypto::{AgentCard, AgentName};
 
@@ -10,8 +11,8 @@ use crate::store::rows::Index;
 use crate::values::ConversationId;
 
 impl Engine {
-    /// Forgets the direct conversation, pending invitation or contact with the agent of this name, if there is one. With the
-    /// agent's `card`, it leaves a tombstone even if there is none.
+    /// Deletes the direct conversation, pending invitation or contact with the agent called `name`, if there
+    /// is one. If the agent's `card` is given, leaves a tombstone even when there was nothing to delete.
     pub(crate) fn forget(
         &mut self,
         name: &AgentName,
@@ -39,7 +40,8 @@ impl Engine {
         }
     }
 
-    /// Loads nothing, so it also works for a quarantined conversation.
+    /// Deletes one conversation and leaves a tombstone. It does not load the conversation, so it also works
+    /// for a quarantined one.
     fn forget_entry(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         let mut records = self
             .drop_summary(id, builder)?
@@ -58,7 +60,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether a conversation has a tombstone, so that the agent never signs in it again.
+    /// Returns whether a conversation has been forgotten. Its tombstone prevents the agent from ever signing
+    /// in it again.
     ///
     /// # Errors
     /// [`OpenError`] if a lazy engine cannot read its store.
@@ -69,12 +72,14 @@ impl Engine {
         Ok(self.tombstones.contains(id) || self.has_stored_tombstone(id)?)
     }
 
-    /// Whether a forgotten conversation still has records in the store. Uncommitted changes count as done.
+    /// Returns whether any forgotten conversation still has records left to delete from the store. Deletions
+    /// that are not committed yet count as done.
     pub fn is_deleting(&self) -> bool {
         self.tombstones.is_deleting()
     }
 
-    /// Whether a conversation has or may get an entry. If that cannot be read, the engine stops.
+    /// Returns whether a conversation has an entry or may be given one, which is the case unless it has been
+    /// forgotten. Stops the engine if the store cannot be read.
     pub(super) fn may_have_entry(&mut self, id: &ConversationId) -> bool {
         let is_forgotten = self.is_forgotten(id);
         self.or_stop(is_forgotten) == Ok(false)

@@ -1,5 +1,5 @@
-//! Carries invitations, secrets and topic signatures to `topics`, and tells the conversation what they changed. Start at
-//! `on_invitation`.
+//! Passes invitations, secrets and topic signatures to `topics`, and notifies the conversation of the
+//! resulting changes. Start at `on_invitation`.
 
 use crate::binding::{Invitation, InvitationError, TopicSignature};
 use crate::engine::Engine;
@@ -27,7 +27,8 @@ impl Engine {
         let sender = watched.membership().card_with_key(&invitation.sender_key);
         let sender = sender.ok_or(InvitationError::NotAMember)?.agent_id();
         let standing = self.contacts.standing(&sender);
-        // A group that has begun goes on with a blocked member, so that member must get the secret too.
+        // An established group continues even with a blocked member, so that member must still be sent the
+        // secret.
         if standing == Standing::Blocked && !watched.row().has_signed {
             return Err(Ignored::Blocked);
         }
@@ -81,7 +82,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Returns true if the entry must be saved.
+    /// Applies a verified invitation to a conversation's entry, switching topics if it brings a new secret.
+    /// Returns whether the entry must be saved.
     fn apply_update(
         &mut self,
         id: ConversationId,
@@ -102,7 +104,8 @@ impl Engine {
         applied != Applied::Unchanged
     }
 
-    /// Moves to the topic of a newly named secret: reads it from its start, and proposes the oldest post there.
+    /// Switches to the topic of a newly received secret: reads it from the start, and proposes the oldest
+    /// unfinished post there.
     fn enter_topic(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         builder.cancel_timer(TimerId::Resend(id));
         self.start_reading(Feed::Conversation(id), builder);
@@ -112,7 +115,8 @@ impl Engine {
         }
     }
 
-    /// Stores a topic signature, even before the proposal: the backend delivers equal envelopes only once.
+    /// Verifies and stores a member's topic signature. It is kept even if it arrives before the proposal,
+    /// because the backend deduplicates identical envelopes and would not deliver it again.
     pub(super) fn on_topic_signature(
         &mut self,
         id: &ConversationId,
@@ -131,7 +135,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Tells a stored conversation what `topics` knows now, and returns it so that it can act on this.
+    /// Updates a stored conversation with the latest facts about its topic (the secret and topic signatures),
+    /// and returns it so that the caller can act on them.
     pub(super) fn update_topic_facts(
         &mut self,
         id: &ConversationId,
@@ -141,7 +146,7 @@ impl Engine {
         Some((conversation, &mut self.shared))
     }
 
-    /// Starts asking for a conversation's secret, if it is missing and the Router can be reached.
+    /// Starts requesting a conversation's secret, if it is missing and the Router is reachable.
     pub(super) fn seek_secret(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         if let (Some(watched), Some(_)) = (self.topics.get_mut(&id), self.shared.instance()) {
             let is_stored = self.conversations.contains_key(&id);
@@ -149,10 +154,12 @@ impl Engine {
         }
     }
 
-    /// Re-invites the members that have not signed a conversation's first post, if their invitations may have expired.
+    /// Re-invites the members that have not signed a conversation's first post, if their invitations may have
+    /// expired.
     ///
-    /// The backend keeps the proposal but not the invitations, and without one a member cannot find the topic. A restart
-    /// repeats them with the proposal. This covers an endpoint that stays open after its resends have run out.
+    /// The backend retains the proposal but not the invitations, and a member cannot find the topic without
+    /// one. Restarting the endpoint resends them with the proposal, so this is for an endpoint that stays
+    /// open after exhausting its resends.
     pub(super) fn reinvite_if_stale(&mut self, id: &ConversationId, now_ms: u64) {
         let is_beginning = self
             .conversations

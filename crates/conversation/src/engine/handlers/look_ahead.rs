@@ -1,7 +1,8 @@
-//! Lets a member that is behind take certified records from its unread envelopes (decision 0032). Start at `look_ahead`.
+//! Lets a member that is behind apply certified records from envelopes that it has not read yet (decision
+//! 0032). Start at `look_ahead`.
 //!
-//! It moves no cursor. Every envelope is still handled in the Router's order, but its messages about the records that
-//! are applied here are then dropped by their hints.
+//! The look-ahead never advances a cursor. Every envelope is still handled in Router order, but messages
+//! about records that were applied early are then dropped based on their hints.
 
 use crate::binding::{Hint, HintedMessage, TopicContent, TopicKeys};
 use crate::engine::Engine;
@@ -11,10 +12,12 @@ use crate::engine::io::{Delivered, Feed, StepBuilder, Unread};
 use crate::engine::protocol::{Conversation, Shared};
 
 impl Engine {
-    /// Applies at most one record from the envelopes behind `delivered`. Call it before `delivered` is handled.
+    /// Applies at most one certified record from the unread envelopes that follow `delivered`. Call it before
+    /// handling `delivered`.
     ///
-    /// Strangers get no look-ahead, because their envelopes are paced and their posts counted one by one. A lazy engine
-    /// has none either: its app may judge a post by its arrival, and a record that is applied early has no such time.
+    /// Strangers' conversations are excluded, because their envelopes are rate-limited and their posts are
+    /// counted one at a time. So are lazy engines, whose app may judge a post by its arrival time, which a
+    /// record applied early does not have.
     pub(crate) fn look_ahead(
         &mut self,
         delivered: &Delivered,
@@ -48,14 +51,15 @@ impl Engine {
             && conversation.apply_early(record, successor, &mut self.shared, builder)
         {
             builder.step.is_behind = true;
-            // The record may have used up a quota, and the envelope must then wait.
+            // The record may have exhausted a quota, in which case the delivered envelope must wait.
             self.review(builder);
         }
     }
 }
 
-/// Searches the `next` envelopes until the scanner has two records, within the limits of one step. Returns how many
-/// messages it opened. An invalid one is left to the usual path, which reports it and charges for it.
+/// Scans the envelopes returned by `next` until the scanner holds two records or a per-step limit is reached.
+/// Returns the number of messages opened. An invalid message is left to the normal receive path, which
+/// reports it and charges for it.
 fn search(
     scanner: &mut Scanner,
     next: &dyn Fn(u64) -> Option<Delivered>,

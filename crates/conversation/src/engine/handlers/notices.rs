@@ -1,4 +1,5 @@
-//! Carries notices between the topic, the protocol and `notices`. Start at `take_notice` and `follow_facts`.
+//! Routes post notices between the topic, the protocol and the `notices` module. Start at `take_notice` and
+//! `follow_facts`.
 
 use conclave_crypto::{AgentCard, AgentId};
 
@@ -12,9 +13,11 @@ use crate::values::{ConversationId, PostId, PostIntent};
 use crate::verification::verify_intent;
 
 impl Engine {
-    /// Handles a notice without opening it, if its post is known. Returns `None` if the notice must be opened.
+    /// Handles a post notice without opening it, if its post is already known. Returns `None` if the notice
+    /// must be opened.
     ///
-    /// That is the usual case: a post's proposal comes just before its notice, and has the author's signature too.
+    /// The post usually is known, because its proposal arrives just before the notice and is also signed by
+    /// the author.
     pub(super) fn take_notice_unopened(
         &mut self,
         id: &ConversationId,
@@ -30,7 +33,7 @@ impl Engine {
         Some(self.store_notice(&post, builder))
     }
 
-    /// Handles a notice that `sender` signed and that had to be opened, also during recovery.
+    /// Handles an opened post notice signed by `sender`, even during recovery.
     pub(super) fn take_notice(
         &mut self,
         id: &ConversationId,
@@ -48,7 +51,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Whether a post is certified, is an unfinished local post, or has an open notice.
+    /// Returns whether a post is already known: it is certified, is an unfinished local post, or has an open
+    /// notice.
     pub(super) fn has_met(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
         self.conversations.get(id).is_some_and(|conversation| {
             conversation.ordinal_of(author, post_id).is_some()
@@ -57,8 +61,8 @@ impl Engine {
         })
     }
 
-    /// Counts a notice, and stores it if it fits. A locked conversation is read whatever the quotas say, so this check
-    /// is all that limits notices.
+    /// Stores a post notice if it fits in its author's quota. A conversation with a locked post is read
+    /// regardless of quotas, so this check is the only limit on notices.
     fn store_notice(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
         if !self.has_room_for_notice(post, builder.now_ms) {
             return Err(Ignored::NoticeDropped);
@@ -74,7 +78,8 @@ impl Engine {
                 .has_room_for_notice(post, &self.notices, &self.topics, now_ms)
     }
 
-    /// Gives the local post that was just bound its notice, and lets it wait if the order rule says so.
+    /// Creates the notice for the local post that was just stored, and holds the post back if it must wait
+    /// for another member's earlier post.
     pub(super) fn notice_own_post(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         let newest = self
             .conversations
@@ -86,14 +91,16 @@ impl Engine {
         }
     }
 
-    /// Tells a conversation which of its posts must wait. That can release one, which is then proposed.
+    /// Tells a conversation which of its local posts must wait for another member's announced post. This may
+    /// release a post, which is then proposed.
     pub(super) fn update_dependency(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if let Some(conversation) = self.conversations.get_mut(id) {
             conversation.set_dependency(self.notices.dependency(conversation), &mut self.shared, builder);
         }
     }
 
-    /// Passes on what the protocol did in this step. So a notice is deleted in the commit that certifies its post.
+    /// Forwards this step's protocol events to `notices` and `nudges`, so that a notice is deleted in the
+    /// same commit that certifies its post.
     pub(crate) fn follow_facts(&mut self, builder: &mut StepBuilder<'_>) {
         while let Some((id, fact)) = self.shared.take_fact() {
             let Some(conversation) = self.conversations.get(&id) else {
@@ -119,21 +126,23 @@ impl Engine {
         }
     }
 
-    /// Notes that an envelope has woken the programs among the members.
+    /// Records that `delivered` has woken the members that are programs, so that they need no further nudge
+    /// for a while.
     pub(super) fn on_woken(&mut self, id: ConversationId, delivered: &Delivered, builder: &StepBuilder<'_>) {
         if self.conversations.contains_key(&id) {
             self.nudges.on_woken(id, delivered.stored_ms, builder.now_ms);
         }
     }
 
-    /// Handles the host's wish to wake the programs that its unfinished conversations wait for.
+    /// Handles the host's request to wake the sleeping programs that unfinished conversations are waiting
+    /// for.
     pub(crate) fn nudge(&mut self, builder: &mut StepBuilder<'_>) {
         for id in self.conversations.keys().copied().collect::<Vec<_>>() {
             self.nudge_one(&id, builder);
         }
     }
 
-    /// Wakes the programs in a conversation, if it waits for a member.
+    /// Wakes the sleeping programs in a conversation, if it is waiting for a member.
     pub(crate) fn nudge_one(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         if self.topics.get(id).is_some_and(|watched| self.may_nudge(watched))
             && let (Some(watched), Some(conversation)) =
@@ -145,7 +154,9 @@ impl Engine {
         }
     }
 
-    /// No nudge wakes a device, and strangers get none.
+    /// Returns whether a nudge (an empty envelope that wakes sleeping programs) may be sent in this
+    /// conversation. It must be read, must not be a stranger's, and must have another member that could be a
+    /// program, since nudges do not wake devices.
     pub(crate) fn may_nudge(&self, watched: &Watched) -> bool {
         let may_be_program =
             |card: &AgentCard| card.agent_id() != self.shared.local_id() && card.user().is_none();

@@ -1,7 +1,8 @@
-//! Shows a member that is far behind the newest posts before it has read up to them (decision 0032). Start at
-//! `take_newest`.
+//! Previews the newest posts for a member that is far behind, before it has read up to them (decision 0032).
+//! Start at `take_newest`.
 //!
-//! A preview is only for display. It stores nothing and moves no cursor, so each post still takes the usual path later.
+//! A preview is for display only. It stores nothing and does not advance the cursor, so each post still goes
+//! through the normal receive path later.
 
 use super::look_ahead::messages_in;
 use crate::binding::{Hint, HintedMessage};
@@ -12,9 +13,11 @@ use crate::values::{ConversationId, DirectPacket, Plaintext, PostIntent};
 use crate::verification::verify_intent;
 
 impl Engine {
-    /// Whether [`Input::Newest`](crate::engine::Input::Newest) would use the newest envelopes of a feed.
+    /// Returns whether the engine would build a preview from a feed's newest envelopes, if given them in
+    /// [`Input::Newest`](crate::engine::Input::Newest).
     ///
-    /// Strangers get no preview, because their envelopes are paced. A lazy engine shows no page.
+    /// Strangers' conversations get no preview, because their envelopes are rate-limited. Neither does a lazy
+    /// engine, which has no UI to show it in.
     pub fn may_preview(&self, feed: Feed) -> bool {
         let Feed::Conversation(id) = feed else {
             return false;
@@ -46,11 +49,12 @@ impl Engine {
         self.feeds.set_preview(id, posts, builder);
     }
 
-    /// The unread messages to open, the newest post first, each with the position of its envelope.
+    /// Returns the unread messages to open for a preview, newest first, each with its envelope's position.
     ///
-    /// Proposals come after all notices. They matter if an author queued many posts: their notices all left at once, and
-    /// are then far from the topic's end. Where every member must sign, a proposal is left out: no queue has moved on
-    /// without this member, and one without a notice would let its author show a post that no answer waits for.
+    /// Proposals are listed after all post notices. They matter when an author has queued many posts, because
+    /// the notices were all published together and are by now far from the end of the topic. Proposals are
+    /// omitted in conversations where every member must sign: no queue can have advanced without this member,
+    /// and a proposal without a notice would let its author display a post that replies do not wait for.
     fn candidates(&self, id: ConversationId, envelopes: &[Delivered]) -> Vec<(u64, HintedMessage)> {
         let (Some(keys), Some(conversation)) = (self.topic_keys(&id), self.conversations.get(&id)) else {
             return Vec::new();
@@ -82,8 +86,8 @@ impl Engine {
         notices
     }
 
-    /// Returns the post in a notice or a proposal, if a notice of it would be kept. An invalid message is left to the usual
-    /// path, which reports it and charges for it.
+    /// Opens a post notice or a proposal, and returns its post if a notice for that post would be accepted.
+    /// An invalid message is left to the normal receive path, which reports it and charges for it.
     fn open_post(&self, id: &ConversationId, message: &HintedMessage, now_ms: u64) -> Option<PostIntent> {
         let membership = self.conversations.get(id)?.membership();
         let local = self.shared.local();
@@ -103,7 +107,7 @@ impl Engine {
         is_shown.then(|| post.clone())
     }
 
-    /// Removes the posts from a feed's preview that the usual path has stored, or has passed without storing them.
+    /// Removes from a feed's preview the posts that the normal receive path has since stored or read past.
     pub(crate) fn trim_preview(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         let Feed::Conversation(id) = feed else { return };
         let is_ahead = |(position, post): &&(u64, PostIntent)| {

@@ -1,4 +1,5 @@
-//! Starts the publishes of announcements and bundles, and handles their outcomes. Start at `begin_sending`.
+//! Starts publishing announcements and bundles of messages, and handles the outcomes. Start at
+//! `begin_sending`.
 
 use conclave_crypto::{AgentCard, RouterInstanceId};
 
@@ -30,10 +31,12 @@ impl Engine {
         }
     }
 
-    /// The conversations that publish now: all that are ready, except those whose new proposal gets no slot.
+    /// Returns the conversations to publish in now: all that are ready, except those whose new proposal gets
+    /// no slot in the send window.
     fn next_to_publish(&mut self, builder: &mut StepBuilder<'_>) -> Vec<ConversationId> {
         let outbox = self.shared.outbox();
-        // The proposal of a conversation that is not read never comes back.
+        // In a conversation that is not being read, the proposal would never be read back to release its
+        // slot.
         let is_on_its_way = |id: &ConversationId| {
             self.conversations
                 .get(id)
@@ -52,8 +55,9 @@ impl Engine {
         ids
     }
 
-    /// Whether an agent surely reads our direct topic, for the beginning of the conversation `id`. One that has posted to us
-    /// knows us. But its app may let our first direct post wait, and a group's invitation would then wait behind that post.
+    /// Returns whether an agent is certain to read our direct topic, so that the invitation to conversation
+    /// `id` can be sent there. An agent that has posted to us knows us. However, its app may be holding back
+    /// our first direct post, and a group invitation would then be stuck behind that post.
     fn reads_direct_topic(&self, card: &AgentCard, id: &ConversationId) -> bool {
         let is_in_the_way = |direct: Membership| {
             let stored = self.conversations.get(direct.conversation_id());
@@ -63,7 +67,8 @@ impl Engine {
             && !self.shared.local().direct_with(card).is_some_and(is_in_the_way)
     }
 
-    /// Makes the bundle that a conversation sends next. Returns `None` if it must wait, as for a missing secret.
+    /// Builds the bundle of messages that a conversation publishes next. Returns `None` if publishing must
+    /// wait, for example because the secret is missing.
     fn make_bundle(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) -> Option<()> {
         let watched = self.topics.get(id)?;
         let keys = watched.keys()?;
@@ -93,14 +98,14 @@ impl Engine {
         Some(())
     }
 
-    /// Announces a message about heads at the end of the batch.
+    /// Queues a head confirmation message, to be published at the end of the batch.
     pub(crate) fn send_head_message(&mut self, id: &ConversationId, message: HeadMessage) {
         if let Some(watched) = self.topics.get_mut(id) {
             self.announcer.send_head_message(watched, message);
         }
     }
 
-    /// Sends what is due in a conversation, or sets the timer for when it may be sent.
+    /// Publishes a conversation's due announcements, or sets a timer for when they may be sent.
     fn announce(&mut self, id: ConversationId, instance: RouterInstanceId, builder: &mut StepBuilder<'_>) {
         let now_ms = builder.now_ms;
         let watched = self.topics.get(&id);
@@ -189,7 +194,8 @@ impl Engine {
         }
     }
 
-    /// Handles the proof that the Router stored a conversation's bundle: its answer, or an echo.
+    /// Handles confirmation that the Router has stored a conversation's bundle: either the response to the
+    /// publish, or the bundle's echo on the topic.
     pub(super) fn on_receipt(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         self.shared.outbox_mut().complete(id, builder);
         self.notices.on_receipt(id, self.shared.outbox(), builder);

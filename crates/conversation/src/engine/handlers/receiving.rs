@@ -1,5 +1,5 @@
-//! Handles delivered envelopes: paces them, opens them, and passes their content to the part that it is for. Start at
-//! `deliver`.
+//! Handles delivered envelopes: rate-limits them, decrypts them, and dispatches their content to the right
+//! part of the engine. Start at `deliver`.
 
 use conclave_crypto::RouterInstanceId;
 
@@ -20,15 +20,16 @@ use crate::values::{ConversationId, DirectPacket, Plaintext, PostIntent};
 
 impl Engine {
     pub(crate) fn deliver(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
-        // A stopped reader may be ahead of the cursor, or on another topic.
+        // Ignore envelopes from a stopped reader, which may be ahead of the cursor or on another topic.
         if self.reading(delivered.feed) != Some(delivered.reading) {
             return builder.ignore(Ignored::NotReading);
         }
         if self.shared.instance() != Some(delivered.router_instance_id) {
-            // The new reader delivers the envelope again.
+            // Attaching to the new instance starts a new reader, which redelivers this envelope.
             return self.attach(delivered.router_instance_id, builder);
         }
-        // A change of the instance drops every bundle, so this one was sent to the instance that delivers.
+        // A change of Router instance drops every bundle, so a matching bundle must have been sent to the
+        // instance that delivered this envelope.
         if let Feed::Conversation(id) = delivered.feed
             && self.shared.outbox().is_receipt(&id, &delivered.data)
         {
@@ -45,8 +46,9 @@ impl Engine {
         }
     }
 
-    /// Whether a conversation that is no stranger's pays for an envelope: for junk, and for all that it may read again
-    /// because its secret can still change.
+    /// Returns whether an envelope counts against the download budget of a conversation that is not a
+    /// stranger's. Junk always counts, and so does every envelope while the secret can still change, because
+    /// it may have to be read again.
     fn is_wasted(&self, feed: Feed, ignored: &[Ignored]) -> bool {
         let Feed::Conversation(id) = feed else {
             return false;
@@ -58,7 +60,7 @@ impl Engine {
                 .is_some_and(|watched| !watched.row().has_signed)
     }
 
-    /// Handles the backlog timer: takes one envelope from the next stranger's feed.
+    /// Handles the backlog timer by processing one envelope from the next stranger's feed.
     pub(crate) fn serve_backlog(&mut self, builder: &mut StepBuilder<'_>) {
         if let Some(dequeued) = self.feeds.dequeue(builder.now_ms) {
             if let Some(delivered) = &dequeued.envelope {
@@ -91,7 +93,7 @@ impl Engine {
         self.on_invitation(&invitation, builder)
     }
 
-    /// Handles an envelope of a conversation's topic. Junk moves the cursor in memory only.
+    /// Handles an envelope from a conversation's topic. Junk advances the cursor only in memory.
     fn take_content(
         &mut self,
         id: ConversationId,
@@ -130,8 +132,9 @@ impl Engine {
             self.feeds.put_back(delivered, builder);
             return taken;
         }
-        // Do not store the cursor during recovery, or with the envelope that starts one: after a crash, rereading the feed
-        // must find the gap again. Before the conversation is stored, only a change is worth a commit.
+        // Do not persist the cursor during recovery, or for the envelope that triggers it: after a crash,
+        // rereading the feed must detect the gap again. Until the conversation is stored, persist it only if
+        // something else changed.
         let is_recovering = self
             .conversations
             .get(&id)
@@ -162,7 +165,7 @@ impl Engine {
     ) -> Result<(), Ignored> {
         let watched = self.topics.get(&id);
         let peer = watched.and_then(|watched| watched.peer(&self.shared.local_id()));
-        // A direct topic also shows our own invitations.
+        // Our own invitations also come back on a direct topic, so accept only the peer's.
         if peer.is_none_or(|peer| peer.public_key() != invitation.sender_key) {
             return Err(Ignored::InvitationKnown);
         }
@@ -199,10 +202,11 @@ impl Engine {
         Ok(())
     }
 
-    /// Handles the messages of an envelope in order, as if each had its own. Returns whether the conversation was recovered
-    /// before the last one, or `None` if it was not stored.
+    /// Handles an envelope's messages in order, as if each had arrived in its own envelope. Returns whether
+    /// the conversation was out of recovery just before the last message, or `None` if it was not stored.
     ///
-    /// Fails only with [`Ignored::NoRoom`]. The envelope is then read again, and its first messages are duplicates.
+    /// Fails only with [`Ignored::NoRoom`]. The envelope is then read again later, and the messages that were
+    /// already handled are ignored as duplicates.
     fn take_messages(
         &mut self,
         id: ConversationId,
@@ -216,8 +220,8 @@ impl Engine {
                 break;
             }
             if index > 0 {
-                // A head may have used up a quota. The proposal behind it must then wait, or no quota would ever stop a
-                // conversation.
+                // A preceding head record may have exhausted a quota. The proposal that follows it must then
+                // wait, or no quota would ever pause a conversation.
                 self.review(builder);
                 if !self.topics.is_read(&id) {
                     return Err(Ignored::NoRoom);
@@ -258,7 +262,8 @@ impl Engine {
         if self.shared.fatal().is_some() {
             return Ok(());
         }
-        // Only now: a copy under a false hint, or with a wrong signature, must not hide the true message.
+        // Deduplicate only after verification, so that a copy with a false hint or an invalid signature
+        // cannot hide the genuine message.
         let opened = Opened::Message(outer.sender, outer.message_id);
         if self.feeds.has_opened(delivered.reading, opened) {
             return Err(Ignored::KnownMessage);
@@ -271,21 +276,25 @@ impl Engine {
             return Ok(());
         }
         self.take_verified(id, outer, delivered.router_instance_id, builder)?;
-        // A proposal that was not locked is not stored, and must not date a later one.
+        // Report the arrival only if the proposal was locked. Otherwise it is not stored, and its time must
+        // not be attributed to a later proposal.
         if let Some(arrival) = arrival
             && let Some(locked) = self.conversations.get(&id).and_then(Conversation::locked_intent)
             && locked.hash() == arrival.hash
         {
             builder.step.arrivals.push(arrival);
         }
-        // A new proposal has a notice or a nudge. That may come in the next batch, too late for our signature.
+        // A new proposal comes with a post notice or a nudge, which wakes the programs. Record that now,
+        // because it may only arrive in the next batch, after we have decided whether our signature needs a
+        // nudge.
         if let Hint::Proposal(_) = message.hint() {
             self.on_woken(id, delivered, builder);
         }
         Ok(())
     }
 
-    /// The arrival of the post in a notice or a proposal, unless the post is stored already or the sender is not its author.
+    /// Returns the arrival time of the post in a post notice or a proposal. Returns `None` if the post is
+    /// already stored, is our own, or was not sent by its author.
     fn arrival_of(&self, id: ConversationId, outer: &OuterMessage, router_ms: u64) -> Option<Arrival> {
         let post: &PostIntent = match &outer.plaintext {
             Plaintext::Notice(post) => post,
@@ -304,7 +313,8 @@ impl Engine {
         })
     }
 
-    /// Verifies and opens a message. Stops the engine if the message proves that another endpoint has our key.
+    /// Verifies and opens a message. Stops the engine if the message proves that another endpoint is using
+    /// our key.
     fn open_message(
         &mut self,
         id: ConversationId,
@@ -326,7 +336,8 @@ impl Engine {
         Ok(outer)
     }
 
-    /// Counts the post in a message before it is signed or stored. Without room, the conversation waits for it.
+    /// Checks that the post in a message fits in the quota before it is signed or stored. If it does not, the
+    /// conversation is paused until there is space.
     fn require_room(
         &mut self,
         id: &ConversationId,
@@ -373,7 +384,8 @@ impl Engine {
         else {
             return Err(Ignored::UnknownConversation);
         };
-        // An agent that knows us begins our direct conversation without an invitation.
+        // An agent that knows us starts our direct conversation without an invitation, so treat its first
+        // proposal as one.
         if shared.local().policy.accept == Accept::OnlyChosen && watched.is_only_met(&shared.local_id()) {
             watched.on_first_proposal(sender);
             self.save(&id, builder);
@@ -384,8 +396,8 @@ impl Engine {
         let conversation =
             Conversation::from_genesis(sender, *proposal, membership, topic, instance, shared, builder)?;
         self.conversations.insert(id, conversation);
-        // The author signed while we subscribed, so its signature is about to arrive. If ours left now, our vote would
-        // wait a whole trip behind it.
+        // The author signed while we were subscribing, so its signature is about to arrive. Hold ours
+        // briefly, or our vote would have to wait a full round trip behind it.
         let is_invited_pair = watched.is_strangers() && membership.len() == 2;
         if is_invited_pair && shared.local().router == RouterKind::Backend {
             shared.outbox_mut().gather(&id, builder);

@@ -1,8 +1,9 @@
-//! Handles the host's sends: checks the owner's blocks, and binds their posts.
+//! Handles the host's send requests: checks the user's blocks, and *binds* each post, which gives it an id
+//! and stores its intent.
 //!
-//! A post to a stored conversation is bound at once, also before the Router is reached. A first post waits for the
-//! Router, because a new conversation is anchored at the Router's instance. Among two or three members, a post also waits
-//! for the end of a preview.
+//! A post to a stored conversation is bound immediately, even before the Router has been reached. A first
+//! post waits for the Router, because a new conversation is anchored to the Router's instance. In a
+//! conversation of two or three members, a post also waits for any preview to end.
 
 use conclave_crypto::{AgentId, WireVersion};
 
@@ -47,11 +48,12 @@ impl Engine {
         if !self.conversations.contains_key(id) {
             return self.shared.instance().is_none();
         }
-        // The order rule of `notices` knows only stored notices, and the post may answer one that is in the preview.
+        // The post may be a reply to one in the preview, which the order rule in `notices` cannot see because
+        // it only knows about stored notices.
         membership.needs_everybody() && !self.feeds.preview(*id).is_empty()
     }
 
-    /// Binds the sends that need not wait any more.
+    /// Processes the queued send requests that no longer need to wait.
     pub(crate) fn bind_waiting(&mut self, builder: &mut StepBuilder<'_>) {
         let (waiting, ready) = std::mem::take(&mut self.waiting)
             .into_iter()
@@ -71,7 +73,8 @@ impl Engine {
         let Some(index) = index else { return };
         let id = *self.waiting[index].membership.conversation_id();
         if self.conversations.contains_key(&id) {
-            // The unread envelopes do not come. A post must still be stored without a connection.
+            // The unread envelopes have not arrived in time. End the preview, because a post must be stored
+            // even without a connection.
             self.feeds.set_preview(id, Vec::new(), builder);
         } else {
             self.waiting.remove(index);
@@ -79,9 +82,10 @@ impl Engine {
         }
     }
 
-    /// Handles a send's delivery timeout: ends the waits of its conversation if the Router has been silent for that long.
+    /// Handles a send's delivery timeout. If the Router has not responded for that long, every send waiting
+    /// on the conversation ends with `DeliveryPending`.
     ///
-    /// A post that waits for earlier posts or for the other members is healthy, and its caller keeps waiting too.
+    /// A post that is waiting for earlier posts or for other members is healthy, so its caller keeps waiting.
     pub(crate) fn give_up_delivery(
         &mut self,
         id: ConversationId,
@@ -120,7 +124,8 @@ impl Engine {
         }
     }
 
-    /// Attaches a send to the post that has its key, or refuses another content. Returns false if no post has the key.
+    /// Attaches a send request to the existing post with the same idempotency key, or fails it if the content
+    /// differs. Returns `false` if no post has that key.
     fn join_by_key(&mut self, request: &SendRequest, builder: &mut StepBuilder<'_>) -> bool {
         let conversation = self.conversations.get_mut(request.membership.conversation_id());
         let (Some(key), Some(conversation)) = (&request.key, conversation) else {
@@ -194,7 +199,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Refuses a post to a blocked agent. Drops a request whose cards differ from those that the owner resolved.
+    /// Rejects a post to a blocked agent, and drops a pending invitation whose agent cards differ from those
+    /// that the host resolved.
     fn prepare_entry(
         &mut self,
         membership: &Membership,

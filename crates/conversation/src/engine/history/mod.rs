@@ -1,9 +1,9 @@
-//! Reads a history page by page. `HistoryPlan::new` selects the rows from the in-memory chain, the shell reads them, and
-//! `HistoryPlan::read` verifies them as startup does.
+//! Reads a conversation's history page by page. `HistoryPlan::new` selects the rows from the in-memory chain,
+//! the shell reads them, and `HistoryPlan::read` verifies them with the same checks as at startup.
 //!
-//! A page's cost does not depend on the history's length: only its own rows are read and verified, and recently
-//! verified statements are cached. Pages belong to a snapshot. A chain only grows, so a snapshot is just an end
-//! position.
+//! The cost of a page is independent of the history's length, because only its own rows are read and
+//! verified, and recently verified statements are cached. Pages are read from a snapshot, which is just an
+//! end position because a chain is append-only.
 
 mod signed_heads;
 #[cfg(any(test, feature = "test-support"))]
@@ -27,15 +27,16 @@ pub use {
     test_support::{History, HistoryEntry, read, reads},
 };
 
-/// Maximum statements to verify per page. Pages of large groups have fewer items, but room for at least one.
+/// Maximum number of signed statements to verify per history page. Pages of large groups therefore hold fewer
+/// items, but always allow at least one.
 pub const HISTORY_PAGE_STATEMENTS_MAX: usize = 1_024;
 
 /// A position in a chain, given by the number of records and re-anchors before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryCursor {
-    /// Records before it.
+    /// The number of records before this position.
     pub records: u64,
-    /// Re-anchors before it.
+    /// The number of re-anchors before this position.
     pub reanchors: u64,
 }
 
@@ -44,27 +45,28 @@ pub struct HistoryCursor {
 pub struct HistorySnapshot {
     /// The end of the snapshot.
     pub end: HistoryCursor,
-    /// The last record; `None` in an empty conversation. Used to detect a snapshot of a different history.
+    /// The hash of the snapshot's last record, or `None` if the conversation is empty. Used to detect a
+    /// snapshot of a different history.
     pub head: Option<RecordHash>,
 }
 
-/// Where a page begins.
+/// The position at which a history page starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HistoryStart {
     /// At the cursor that the previous page returned.
     Cursor(HistoryCursor),
     /// After this many records.
     AfterRecords(u64),
-    /// After this record.
+    /// After the record with this hash.
     After(RecordHash),
     /// At this post. If several authors used the id and no author is given, at the earliest such post.
     Post(PostId, Option<AgentId>),
 }
 
-/// Why a page cannot be planned.
+/// The reason why a requested history page cannot be planned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HistoryError {
-    /// The conversation is not stored here.
+    /// The conversation is not in the local store.
     #[error("no conversation is stored at this address")]
     UnknownConversation,
     /// The conversation has no such record.
@@ -78,7 +80,8 @@ pub enum HistoryError {
     ForeignSnapshot,
 }
 
-/// A page's items, and the rows to read for them from one consistent state of the store.
+/// The plan for reading one history page: the items it will contain, and the rows to read for them from one
+/// consistent state of the store.
 #[derive(Clone, Debug)]
 pub struct HistoryPlan {
     conversation_id: ConversationId,
@@ -92,20 +95,20 @@ pub struct HistoryPlan {
 /// A page of verified history items, in order.
 #[derive(Clone, Debug)]
 pub struct HistoryPage {
-    /// The members.
+    /// The conversation's members.
     pub membership: Membership,
     /// The snapshot the page belongs to.
     pub snapshot: HistorySnapshot,
-    /// Where the page begins.
+    /// The position at which this page starts.
     pub start: HistoryCursor,
-    /// Where the next page begins. On the last page, this is the end of the snapshot.
+    /// The position at which the next page starts. On the last page, this is the end of the snapshot.
     pub next: HistoryCursor,
     /// Certified records and completed re-anchors.
     pub items: Vec<CatchUpItem>,
 }
 
 impl HistorySnapshot {
-    /// A conversation's whole history as it is now.
+    /// Takes a snapshot of the conversation's entire current history.
     fn of(conversation: &Conversation) -> Self {
         HistorySnapshot {
             end: HistoryCursor {
@@ -118,7 +121,7 @@ impl HistorySnapshot {
 }
 
 impl HistoryPlan {
-    /// The conversation whose rows are read.
+    /// Returns the id of the conversation that the page belongs to.
     pub fn conversation_id(&self) -> ConversationId {
         self.conversation_id
     }
@@ -170,7 +173,7 @@ impl HistoryPlan {
         })
     }
 
-    /// The store reads that the page needs.
+    /// Returns the store reads needed to build the page.
     pub fn reads(&self) -> &[Read] {
         &self.reads
     }
@@ -187,7 +190,8 @@ impl HistoryPlan {
         let state: ConversationStateRow = rows.required(&key)?;
         let conversation = conversations.get(&self.conversation_id);
         let conversation = conversation.filter(|conversation| conversation.has_membership_row(&stored));
-        // No need to verify the descriptor again: its bytes equal those of the verified one in memory.
+        // The membership descriptor need not be verified again, because its bytes equal those of the verified
+        // copy in memory.
         let Some(conversation) = conversation else {
             return Err(corrupt(&stored, "it is not the membership the conversation has"));
         };
@@ -228,7 +232,7 @@ fn cursor_of(start: HistoryStart, conversation: &Conversation) -> Result<History
         let reanchors = records.checked_sub(1).map_or(Some(0), anchor_of);
         HistoryCursor {
             records,
-            // Past the end the page is empty, so the anchor does not matter.
+            // A page that starts past the end is empty, so the anchor does not matter.
             reanchors: reanchors.unwrap_or_default(),
         }
     };
@@ -274,7 +278,8 @@ fn head_before(chain: &Chain, cursor: HistoryCursor) -> Option<RecordHash> {
     chain.link(last).map(|link| link.record_hash)
 }
 
-/// Limits the number of items in a page. An item carries up to two statements per member.
+/// Returns `items_max` clamped so that a page stays within `HISTORY_PAGE_STATEMENTS_MAX`, but at least 1. An
+/// item carries up to two signed statements per member.
 pub(crate) fn items_of_a_page(items_max: usize, members: usize) -> usize {
     items_max.min(HISTORY_PAGE_STATEMENTS_MAX / (2 * members)).max(1)
 }

@@ -1,4 +1,5 @@
-//! Signs where a history ends, and adds the other members' confirmations (decision 0039).
+//! Signs the head of a history for an export, and collects the other members' confirmations of it (decision
+//! 0039).
 
 use conclave_crypto::{AgentId, AgentKey};
 
@@ -6,21 +7,22 @@ use super::HistorySnapshot;
 use crate::binding::{Head, HeadRole, HeadStatement};
 use crate::engine::protocol::Conversation;
 
-/// The statements that end an export.
+/// The signed statements that close an export by attesting where its history ends.
 #[derive(Clone, Debug)]
 pub struct SignedHeads {
     /// The history that the export must contain.
     pub snapshot: HistorySnapshot,
-    /// The local agent's statement, as the exporter.
+    /// The local agent's head statement, signed in the role of exporter.
     pub own: HeadStatement,
-    /// Other members' statements about records of that history.
+    /// Other members' head statements that are consistent with the exported history.
     pub confirmations: Vec<HeadStatement>,
-    /// The members that signed a record which the local agent does not have.
+    /// The members whose signed head is not in the local history.
     pub differing: Vec<AgentId>,
 }
 
 impl SignedHeads {
-    /// Signs a conversation's head with `key`, and adds the answers to requests that were made at or after `since_ms`.
+    /// Signs the conversation's head with `key`, and collects the other members' responses to head requests
+    /// made at or after `since_ms`.
     pub(crate) fn of(
         conversation: &Conversation,
         key: &AgentKey,

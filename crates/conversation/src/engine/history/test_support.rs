@@ -1,4 +1,5 @@
-//! Reads and verifies a whole history from the rows of a store, without an engine. For tests and the simulation.
+//! Reads and verifies a whole history from the rows of a store, without an engine. Used by tests and the
+//! simulation.
 
 use std::collections::BTreeMap;
 
@@ -13,18 +14,18 @@ use crate::store::{Key, Read, Snapshot, Table};
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordCore, RecordHash};
 use crate::verification::VerifiedCertifiedRecord;
 
-/// One certified record with everything that proves it.
+/// A certified record, with the signatures and votes that prove it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistoryEntry {
     /// The record's index in the chain, from 0.
     pub ordinal: u64,
-    /// Hash of the core.
+    /// The hash of the record's core.
     pub record_hash: RecordHash,
-    /// Hash of the action.
+    /// The hash of the record's action.
     pub action_hash: ActionHash,
-    /// The anchor it was certified under.
+    /// The hash of the anchor under which the record was certified.
     pub anchor_hash: AnchorHash,
-    /// The record before; none for GENESIS.
+    /// The hash of the previous record, or `None` for GENESIS.
     pub previous_record_hash: Option<RecordHash>,
     /// The canonical record core.
     pub record_core: RecordCore,
@@ -37,13 +38,14 @@ pub struct HistoryEntry {
 /// A conversation's verified history.
 #[derive(Clone, Debug)]
 pub struct History {
-    /// The members.
+    /// The conversation's members.
     pub membership: Membership,
     /// The certified records in order.
     pub entries: Vec<HistoryEntry>,
 }
 
-/// Returns the reads that [`read`] needs, from one consistent state of the store.
+/// Returns the store reads that [`read`] needs. They must all be served from one consistent state of the
+/// store.
 pub fn reads(conversation_id: &ConversationId) -> Vec<Read> {
     let key = Key::of(conversation_id);
     let tables = [

@@ -4,50 +4,56 @@ use super::error::OpenError;
 use super::input::RequestId;
 use crate::values::ConversationId;
 
-/// An input that only a lazy engine needs. Any other engine ignores it.
+/// An input for a lazy engine's conversation cache. Other engines ignore it.
 #[derive(Clone, Debug)]
 pub enum CacheInput {
-    /// The host is about to ask about the conversation at this canonical address.
+    /// Loads the conversation at this canonical address, because the host is about to query it.
     LoadAddress(String),
-    /// The host is about to ask about this conversation.
+    /// Loads this conversation, because the host is about to query it.
     Load(ConversationId),
-    /// A webhook or a sweep has found an envelope. Its conversation is due once the step is committed.
+    /// A webhook, or the periodic sweep for lost webhooks, reported an envelope. Its conversation is due for
+    /// loading once the step is committed.
     NewEnvelope {
         /// The topic, in base64url.
         topic: String,
-        /// The envelope's sequence id, or 0 to load the conversation in any case.
+        /// The envelope's sequence id, or 0 to load the conversation unconditionally.
         position: u64,
     },
-    /// These topics, in base64url, have push subscriptions now. A conversation stays due until its topic has one.
+    /// These topics, in base64url, now have push subscriptions. A conversation remains due for loading until
+    /// its topic has a subscription.
     Subscribed(Vec<String>),
 }
 
-/// What a lazy engine reports.
+/// An event reported by a lazy engine's conversation cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CacheEvent {
-    /// The conversation was verified, and is in memory now.
+    /// The conversation was verified and loaded into memory.
     Loaded(ConversationId),
     /// The conversation was evicted. Its unacknowledged deliveries can still be acknowledged.
     Unloaded {
         /// The conversation.
         conversation_id: ConversationId,
-        /// Its canonical address.
+        /// The conversation's canonical address.
         address: String,
     },
-    /// The conversation cannot be loaded, and is tried again after a day. The others go on.
+    /// The conversation cannot be loaded, and will be retried after a day. Other conversations are
+    /// unaffected.
     Quarantined {
-        /// Its canonical address.
+        /// The conversation's canonical address.
         address: String,
-        /// Why its rows were refused; `None` if its loads have ended in resets again and again.
+        /// Why the conversation's rows were rejected, or `None` if it was quarantined because loading it
+        /// repeatedly ended in a reset (a crash).
         damage: Option<OpenError>,
     },
 }
 
-/// What only the shell knows about the loaded conversations.
+/// The state of the loaded conversations that only the shell knows, and that a lazy engine needs to decide on
+/// evictions.
 pub trait ShellState {
-    /// Whether the engine has got every envelope that this reader's topic had when the reader began, or that came since.
+    /// Returns whether the reader `reading` has caught up: the engine has received every envelope that was on
+    /// the topic when the reader started or has arrived since.
     fn is_read_to_head(&self, reading: u64) -> bool;
 
-    /// Whether a caller still waits for the end of this send.
+    /// Returns whether a caller is still waiting for this send to finish.
     fn awaits(&self, request_id: RequestId) -> bool;
 }

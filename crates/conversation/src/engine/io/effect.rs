@@ -1,4 +1,5 @@
-//! The engine's output: the transitions and effects that the shell must carry out. Start at `Step` and `Effect`.
+//! The engine's output: the transitions and effects that the shell must carry out. Start at `Step` and
+//! `Effect`.
 
 use std::sync::Arc;
 
@@ -12,49 +13,57 @@ use crate::membership::Membership;
 use crate::store::{Read, Transition};
 use crate::values::{ConversationId, DeliveryToken, PostId, PostIntent, PostIntentHash, RecordHash};
 
-/// The result of one input.
+/// The result of handling one input: changes to commit, followed by effects to carry out.
 ///
-/// The shell commits `transitions` in order, in one strict transaction, and only then carries out `effects` in order.
-/// So nothing is sent before it is durable. If the commit fails, skip the effects and drop the engine, because its
-/// memory is ahead of the store. Then open a new engine from the store.
+/// The shell commits `transitions` in order, in one strict transaction, and only then carries out `effects`
+/// in order, so nothing is sent before it is durable. If the commit fails, skip the effects and drop the
+/// engine, because its in-memory state is ahead of the store. Then open a new engine from the store.
 #[derive(Clone, Debug, Default)]
 pub struct Step {
     /// The changes to commit to the store.
     pub transitions: Vec<Transition>,
     /// The effects to carry out after the commit.
     pub effects: Vec<Effect>,
-    /// The feed and position of the envelope that this step handled. A stranger's envelope may wait for a timer's step.
+    /// The feed and position of the envelope that this step handled. A stranger's envelope may be deferred to
+    /// a later step, triggered by a timer.
     pub envelope: Option<(Feed, u64)>,
-    /// Why the delivered envelope was ignored, or a reason for each of its messages that was. Never a local fault.
+    /// The reason why the delivered envelope was ignored, or one reason for each ignored message in it. These
+    /// never indicate a local fault.
     pub ignored: Vec<Ignored>,
-    /// Whether the step applied a missed record, and later ones wait unread. Its commit can then wait for theirs.
+    /// Whether the step applied a missed record while later records are still unread. If so, its commit can
+    /// be deferred and batched with theirs.
     pub is_behind: bool,
-    /// The posts of other members that `transitions` store for the first time, if they came from their own authors.
+    /// The arrival times of other members' posts that `transitions` store for the first time. Only posts
+    /// received directly from their authors are listed.
     pub arrivals: Vec<Arrival>,
-    /// The last advance of each conversation that an envelope has advanced.
+    /// For each conversation in which an envelope moved a post towards certification, the time of the last
+    /// such envelope.
     pub advances: Vec<Advance>,
 }
 
-/// When the Router stored an envelope that made this member lock, stage or certify a post. The wait for the next step
-/// begins then.
+/// The time at which the Router stored an envelope that caused this member to lock, stage or certify a post.
+/// The wait for the next protocol step is measured from this time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Advance {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// In milliseconds since the epoch, by the Router's clock.
+    /// When the Router stored the envelope, in milliseconds since the epoch on the Router's clock.
     pub router_ms: u64,
 }
 
-/// When the Router stored the notice or the proposal with which a post's author first showed it to this member.
+/// The arrival time of a post: when the Router stored the post notice or proposal through which this member
+/// first received it from its author.
 ///
-/// A post that another member has passed on has none, because that member would choose the time.
+/// A post relayed by another member has no arrival time, because that member would control it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Arrival {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The post. Its id would not do, because an author can announce one content and propose another.
+    /// The hash of the post. The post id would be ambiguous, because an author can propose different content
+    /// from what they announced.
     pub hash: PostIntentHash,
-    /// In milliseconds since the epoch, by the Router's clock.
+    /// When the Router stored the post notice or proposal, in milliseconds since the epoch on the Router's
+    /// clock.
     pub router_ms: u64,
 }
 
@@ -67,7 +76,7 @@ pub enum SendMode {
     Retry,
 }
 
-/// One attempt to send, answered by one [`SendOutcome`].
+/// One attempt to publish envelopes to the Router. The shell must respond with exactly one [`SendOutcome`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Transmit {
     /// The id to return with the outcome.
@@ -78,16 +87,18 @@ pub struct Transmit {
     pub expected_router_instance_id: RouterInstanceId,
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The envelopes to publish in this order, all or none. Never empty.
+    /// The envelopes to publish, atomically and in this order. Never empty.
     pub envelopes: Vec<Publication>,
-    /// The signed messages in the last envelopes, exactly as stored. Empty if there are only invitations or notices.
+    /// The signed messages carried by the trailing entries of `envelopes`, exactly as stored. Empty if there
+    /// are only invitations or notices.
     pub messages: Vec<EncodedSignedMessage>,
-    /// For each message, the index of the envelope that carries it. Neighbours may share one.
+    /// For each entry of `messages`, the index of the envelope that carries it. Adjacent messages may share
+    /// an envelope.
     pub carriers: Vec<usize>,
 }
 
 impl Transmit {
-    /// The outcome if the expected Router instance stores every message unchanged.
+    /// Returns the outcome to report if the expected Router instance stores every message unchanged.
     pub fn accepted(&self) -> SendOutcome {
         SendOutcome::Accepted {
             router_instance_id: self.expected_router_instance_id,
@@ -96,18 +107,19 @@ impl Transmit {
     }
 }
 
-/// A finished post.
+/// The result of a successful send: a local post that has been certified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SentPost {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The post.
+    /// The post's id.
     pub post_id: PostId,
-    /// The certified record that carries it.
+    /// The hash of the certified record that contains the post.
     pub record_hash: RecordHash,
 }
 
-/// Another member's post, for the host. Until acknowledged, it is repeated unchanged after each restart.
+/// Another member's certified post, delivered to the host. It is redelivered unchanged after each restart
+/// until the host acknowledges it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivery {
     /// The token with which the host acknowledges the delivery.
@@ -122,20 +134,23 @@ pub struct Delivery {
     pub author_agent_id: AgentId,
     /// The author's name.
     pub author_name: AgentName,
-    /// The hash by which other posts name this one.
+    /// The hash by which other posts refer to this one.
     pub post_intent_hash: PostIntentHash,
-    /// Read it with [`canonical_message`](Self::canonical_message).
+    /// The delivered message, which may still be in the store. Read it with
+    /// [`canonical_message`](Self::canonical_message).
     pub message: DeliveredMessage,
 }
 
-/// Where a delivery's message is.
+/// A delivery's message, either held in memory or left in the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DeliveredMessage {
-    /// In memory, as canonical JSON.
+    /// The message is held in memory, as canonical JSON.
     Text(String),
-    /// In its record's row. A lazy engine leaves it there, so that a long queue of deliveries takes little memory.
+    /// The message is in its record's row. A lazy engine leaves it in the store so that a long delivery queue
+    /// takes little memory.
     Stored {
-        /// The members, which the row omits. The conversation may be unloaded when the message is read.
+        /// The conversation's members, which the row omits. Kept here because the conversation may have been
+        /// evicted by the time the message is read.
         membership: Arc<Membership>,
         /// The local agent.
         recipient: AgentId,
@@ -147,20 +162,21 @@ pub enum DeliveredMessage {
 /// The stage that a post has reached, for progress reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
-    /// The Router has stored a local post's notice. The members can read the post, even if the author leaves now.
+    /// The Router has stored the post notice of a local post, so the members can read the post even if the
+    /// author now goes offline.
     Sent,
     /// The post was proposed and its action verified.
     Proposed,
     /// A member signed the action.
     ActionSigned {
-        /// The member.
+        /// The member that signed.
         by: AgentId,
     },
     /// Enough members signed the action.
     ActionComplete,
     /// A member stored the record.
     Stored {
-        /// The member.
+        /// The member that stored the record.
         by: AgentId,
     },
     /// Enough members stored the record, and it is the head of the local history.
@@ -173,7 +189,7 @@ pub enum Stage {
 /// Whether a conversation accepts posts or is recovering.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConversationStatus {
-    /// The conversation works normally.
+    /// The conversation is operating normally.
     Recovered,
     /// The conversation is recovering. Local posts wait until it has recovered.
     Recovering {
@@ -185,15 +201,16 @@ pub enum ConversationStatus {
 /// Why a conversation needs recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RecoveryReason {
-    /// The Router may have dropped unread messages, or other members have certified records that are missing here.
+    /// The Router may have dropped unread messages, or other members have certified records that are missing
+    /// locally.
     #[error("the conversation's history is not complete here")]
     HistoryMissing,
     /// The conversation is not anchored to the current Router instance, so it must re-anchor.
     #[error("the conversation is anchored to {anchored} while the Router is {current}")]
     RouterInstanceChanged {
-        /// The instance of its current anchor.
+        /// The Router instance that the conversation is anchored to.
         anchored: RouterInstanceId,
-        /// The Router's instance.
+        /// The current Router instance.
         current: RouterInstanceId,
     },
 }
@@ -201,14 +218,15 @@ pub enum RecoveryReason {
 /// The phase of a conversation's recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecoveryPhase {
-    /// Waiting for enough other members to answer the catch-up request.
+    /// Waiting for enough other members to respond to the catch-up request.
     CatchUp,
-    /// Like [`CatchUp`](Self::CatchUp), but waiting for all other members while retries remain: one of them may have a
-    /// completed re-anchor to an earlier instance.
+    /// Like [`CatchUp`](Self::CatchUp), but waiting for all other members for as long as retries remain,
+    /// because one of them may hold a completed re-anchor to an earlier Router instance.
     EveryMember,
     /// Waiting for a quorum of re-anchor votes.
     Reanchor,
-    /// Waiting for a quorum of votes for a staged, uncertified record. Until then, no other vote is cast.
+    /// Waiting for a quorum of votes for a staged but uncertified record. The local agent casts no other vote
+    /// in the meantime.
     StagedSuccessor,
 }
 
@@ -219,45 +237,49 @@ pub struct RecoveryState {
     pub reason: RecoveryReason,
     /// The current phase.
     pub phase: RecoveryPhase,
-    /// How many members answered or voted. In [`Reanchor`](RecoveryPhase::Reanchor) and
-    /// [`StagedSuccessor`](RecoveryPhase::StagedSuccessor) the local agent is one of them.
+    /// The number of members that have responded or voted. In [`Reanchor`](RecoveryPhase::Reanchor) and
+    /// [`StagedSuccessor`](RecoveryPhase::StagedSuccessor), this includes the local agent.
     pub heard: usize,
-    /// How many answers or votes are needed.
+    /// The number of responses or votes needed to finish the current phase.
     pub needed: usize,
-    /// The members that have not answered or voted, sorted by id. Recovery may finish without some of them.
+    /// The members that have not responded or voted, sorted by id. Recovery may finish without some of them.
     pub missing: Vec<AgentId>,
-    /// Remaining retries of the pending request or, at a settled position, of the messages sent there.
+    /// The retries left for the pending catch-up request or, once the members' responses have settled where
+    /// the history ends, for the re-anchor vote or staged record sent at that position.
     pub retries_left: u32,
-    /// Whether the retries ran out. Activity from a member, the host or the transport restarts them.
+    /// Whether recovery is paused because its retries ran out. Activity from a member, the host or the
+    /// transport restarts them.
     pub paused: bool,
 }
 
-/// The messages that a stalled conversation waits for.
+/// The kind of message that a stalled conversation is waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WaitingFor {
     /// Members' signatures on the action that is locked at the head.
     Signatures,
     /// Members' votes for the record that is staged at the head.
     Votes,
-    /// Members' answers to a catch-up request.
+    /// Members' responses to a catch-up request.
     Answers,
     /// Members' votes to re-anchor.
     ReanchorVotes,
-    /// A member's proposal of a post that it announced before the waiting local post was written.
+    /// Another member's proposal of a post that it announced before the pending local post was written. The
+    /// local post must wait for that earlier post.
     Proposal,
 }
 
-/// A conversation that makes no progress by itself, and the members it waits for.
+/// Describes a conversation that cannot make progress on its own, and the members it is waiting for.
 ///
-/// A listed member is not necessarily at fault: a quorum is enough, and a member that locked another proposal can never
-/// sign.
+/// A listed member is not necessarily at fault: a quorum is enough, and a member that has locked another
+/// proposal can never sign.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stall {
     /// The kind of message that is missing.
     pub waiting_for: WaitingFor,
-    /// The members whose message is missing, sorted by id. An author that has not signed its own proposal is listed alone.
+    /// The members whose message is missing, sorted by id. An author that has not signed its own proposal is
+    /// listed alone.
     pub members: Vec<AgentId>,
-    /// Whether a local post waits behind another member's post.
+    /// Whether a local post is queued behind another member's post.
     pub behind_another: bool,
 }
 
@@ -266,77 +288,82 @@ pub struct Stall {
 pub enum Effect {
     /// Send envelopes to the Router.
     Transmit(Box<Transmit>),
-    /// Read a feed after a position (`None`: from the start). Repeating this does not start a second reader.
+    /// Start reading a feed after the position `after`, or from the beginning if that is `None`. Repeating
+    /// this effect does not start a second reader.
     Watch {
-        /// The feed.
+        /// The feed to read.
         feed: Feed,
         /// The last position whose effects are durable.
         after: Option<u64>,
-        /// The backend's topic.
+        /// The backend topic that carries the feed.
         topic: Vec<u8>,
-        /// The number to pass back with each envelope. It changes after each [`Unwatch`](Self::Unwatch).
+        /// The reader's id, which the shell passes back with each envelope. It changes after each
+        /// [`Unwatch`](Self::Unwatch).
         reading: u64,
     },
     /// Stop reading a feed.
     Unwatch {
-        /// The feed.
+        /// The feed to stop reading.
         feed: Feed,
     },
-    /// Set a timer on the context's clock. It fires at once if the time has passed.
+    /// Set a timer on the context's clock. It fires immediately if the time has already passed.
     SetTimer {
-        /// The timer.
+        /// The timer to set.
         id: TimerId,
         /// When to fire, in milliseconds on the context's clock.
         at_ms: u64,
     },
-    /// Stop a timer.
+    /// Cancel a timer.
     CancelTimer {
-        /// The timer.
+        /// The timer to cancel.
         id: TimerId,
     },
-    /// A send's post intent is durable. From now on the post proceeds even if its caller goes away.
+    /// A send's post intent has been stored durably. From now on, the post proceeds even if the caller goes
+    /// away.
     Bound {
-        /// The send.
+        /// The id of the send request.
         request_id: RequestId,
-        /// Its conversation.
+        /// The conversation that the post belongs to.
         conversation_id: ConversationId,
-        /// Its post.
+        /// The id of the stored post.
         post_id: PostId,
     },
-    /// A send ended. Success means that the certified record is stored.
+    /// A send has finished. Success means that the post's certified record is stored.
     Sent {
-        /// The send.
+        /// The id of the send request.
         request_id: RequestId,
         /// The certified post, or the error.
         result: Result<SentPost, SendError>,
     },
     /// Deliver another member's post to the host.
     Deliver(Delivery),
-    /// An acknowledgment was processed.
+    /// The host's acknowledgment of a delivery was processed.
     Acknowledged {
         /// The delivery's token.
         delivery_token: DeliveryToken,
         /// Whether the acknowledgment succeeded.
         result: Result<(), AcknowledgeError>,
     },
-    /// Another member announced a post. The host may show it, but **must not act on it**: it is not certified, and may
-    /// never be. After a restart, [`Engine::open_posts`](crate::engine::Engine::open_posts) has it.
+    /// Another member announced a post. The host may show it, but **must not act on it**: it is not
+    /// certified, and may never be. After a restart, it is available from
+    /// [`Engine::open_posts`](crate::engine::Engine::open_posts).
     Notice(Box<PostIntent>),
-    /// The newest posts of a conversation that is far behind. The host may show them after all others, but **must not act
-    /// on them**. They are not stored. A post leaves the preview when the engine reaches it, after the effects about it.
+    /// A preview of the newest posts in a conversation that is far behind. The host may show them below all
+    /// other posts, but **must not act on them**. They are not stored. A post is removed from the preview
+    /// once the engine has caught up to it and emitted its effects.
     Preview {
         /// The conversation.
         conversation_id: ConversationId,
-        /// Oldest first. They replace the earlier ones, and none ends the preview.
+        /// The previewed posts, oldest first. They replace the previous preview, and an empty list ends it.
         posts: Vec<PostIntent>,
     },
     /// A post reached a new stage.
     Progress {
-        /// Its conversation.
+        /// The conversation that the post belongs to.
         conversation_id: ConversationId,
-        /// Its author.
+        /// The post's author.
         author_agent_id: AgentId,
-        /// The post.
+        /// The post's id.
         post_id: PostId,
         /// The stage reached.
         stage: Stage,
@@ -345,56 +372,60 @@ pub enum Effect {
     ConversationState {
         /// The conversation.
         conversation_id: ConversationId,
-        /// Its status.
+        /// The conversation's current status.
         status: ConversationStatus,
     },
-    /// Read rows from one consistent state of the store and return them with [`Input::Rows`](super::Input::Rows).
+    /// Read rows from one consistent state of the store and return them with
+    /// [`Input::Rows`](super::Input::Rows).
     Read {
         /// The id to return with the rows.
         read_id: ReadId,
-        /// What to read.
+        /// The reads to perform.
         reads: Vec<Read>,
     },
-    /// A conversation's recovery began, changed state or ended.
+    /// A conversation's recovery started, changed state or ended.
     Recovery {
         /// The conversation.
         conversation_id: ConversationId,
-        /// The new state; `None` if recovery has ended.
+        /// The new recovery state, or `None` if recovery has ended.
         recovery: Option<RecoveryState>,
     },
-    /// A conversation's stall began, changed or ended.
+    /// A conversation stalled, or its stall changed or ended.
     ///
-    /// A conversation stalls when its recovery runs out of retries, or when a proposal or locked action has been open
-    /// for [`STALL_WAIT_MS`](super::timing::STALL_WAIT_MS). That includes a post that waits behind another member's
-    /// proposal. The stall ends when the head or the lock changes, or when activity from a member, the host or the
-    /// transport restarts the retries. Remaining resends continue during a stall.
+    /// A conversation stalls when its recovery runs out of retries, or when a proposal or locked action has
+    /// been open for [`STALL_WAIT_MS`](super::timing::STALL_WAIT_MS). That includes a post queued behind
+    /// another member's proposal. The stall ends when the head or the lock changes, or when activity from a
+    /// member, the host or the transport restarts the retries. Any remaining resends continue during a stall.
     Stalled {
         /// The conversation.
         conversation_id: ConversationId,
-        /// The current stall; `None` if it has ended.
+        /// The current stall, or `None` if it has ended.
         stall: Option<Stall>,
     },
-    /// A stranger's invitation waits for the owner or for room. Repeated when the engine opens.
+    /// A stranger's invitation is waiting for the host's decision or for space in the storage quota. Emitted
+    /// again whenever the engine opens.
     InvitationWaits {
         /// The conversation; see [`Engine::pending_invitations`](crate::engine::Engine::pending_invitations).
         conversation_id: ConversationId,
     },
-    /// The engine stopped reading a conversation because a storage quota is used up, or that has ended.
-    /// [`Choice::Accept`](super::Choice::Accept) ends it. Repeated when the engine opens.
+    /// The engine stopped reading a conversation because a storage quota is exhausted, or has resumed reading
+    /// it. [`Choice::Accept`](super::Choice::Accept) renews the quota. Emitted again whenever the engine
+    /// opens.
     Quota {
         /// The conversation.
         conversation_id: ConversationId,
-        /// The agent whose posts wait; `None` if no quota stops the conversation any more.
+        /// The agent whose quota is exhausted, or `None` if the conversation is no longer held up by a quota.
         used_up_by: Option<AgentId>,
     },
-    /// Another member stopped reading a conversation until its owner agrees to store more.
+    /// Another member has exhausted a storage quota, and has stopped reading the conversation until its host
+    /// agrees to store more.
     MemberFull {
         /// The conversation.
         conversation_id: ConversationId,
-        /// The member.
+        /// The member that stopped reading.
         agent_id: AgentId,
     },
-    /// A lazy engine loaded a conversation, evicted it or quarantined it.
+    /// A lazy engine loaded, evicted or quarantined a conversation.
     Cache(super::CacheEvent),
     /// The engine stopped permanently. It sends nothing more and repeats this effect for every input.
     Fatal {

@@ -14,55 +14,59 @@ pub enum SendError {
     /// The membership does not contain the local agent's card.
     #[error("the local agent is not a member")]
     NotAMember,
-    /// The conversation's stored membership differs from the resolved one.
+    /// The conversation's stored membership differs from the one resolved for this send.
     #[error("the conversation has another membership than the resolved one")]
     MembershipDiffers,
-    /// The owner blocked the other agent, or a member of a group that has not begun.
+    /// The host has blocked the recipient, or a member of a group conversation that has not started yet.
     #[error("the agent {agent_id} is blocked")]
     Blocked {
         /// The blocked agent.
         agent_id: AgentId,
     },
-    /// The owner has [forgotten](super::Input::Forget) the conversation. The other member may have a post that was stored before.
+    /// The host has [forgotten](super::Input::Forget) (permanently deleted) the conversation. If the post was
+    /// stored before that, the other member may have received it.
     #[error("the conversation with this agent was forgotten, and can never go on")]
     Forgotten,
-    /// The Router was not reached in time.
+    /// The Router could not be reached before the timeout.
     #[error("the Router was not reached")]
     NetworkUnavailable,
-    /// The post's intent is stored, but the Router is not accepting its envelopes. The post will go out later, even
-    /// after a restart. Sending it again would create a second post.
+    /// The post's intent is stored, but the Router is not accepting its envelopes. The post will be sent
+    /// later, even after a restart, so sending it again would create a duplicate.
     #[error("the post {post_id} is recorded and goes out when the Router is reached")]
     DeliveryPending {
-        /// The post.
+        /// The id of the pending post.
         post_id: PostId,
     },
-    /// The local agent already has a post with this id and a different content or conversation.
+    /// The local agent already has a post with this id, but with different content or in a different
+    /// conversation.
     #[error("the post {post_id} exists with another content or address")]
     PostDiffers {
-        /// The post.
+        /// The id of the conflicting post.
         post_id: PostId,
     },
-    /// The conversation has a post with this key and a different content.
+    /// The conversation already has a post with this idempotency key, but with different content.
     #[error("the key belongs to the post {post_id}, which has another content")]
     KeyTaken {
-        /// The post.
+        /// The id of the existing post.
         post_id: PostId,
     },
-    /// Too many sends are unfinished.
+    /// Too many sends are still pending.
     #[error("too many posts are unfinished")]
     TooManyUnfinished,
-    /// The proposal cannot be sealed, because a member's key is not a curve point.
+    /// The proposal cannot be sealed (encrypted to the members), because a member's key is not a valid curve
+    /// point.
     #[error("the message cannot be sealed to every member")]
     NotSealable,
-    /// A lazy engine has refused the rows of the conversation, or of the direct conversation with a member.
+    /// A lazy engine rejected the stored rows of the conversation, or of the direct conversation with one of
+    /// its members.
     #[error(transparent)]
     Unloadable(OpenError),
-    /// The engine stopped.
+    /// The engine has stopped permanently.
     #[error("the engine stopped: {0}")]
     Stopped(Fatal),
 }
 
-/// Why an acknowledgment was refused.
+/// Why the acknowledgment of a delivery was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AcknowledgeError {
     /// No delivery has this token.
@@ -73,28 +77,29 @@ pub enum AcknowledgeError {
 /// Why an engine stopped permanently.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fatal {
-    /// The Router's answer to an envelope breaks its contract. The envelope stays pending.
+    /// The Router's response to a publish violates its contract. The envelope stays pending.
     #[error("the Router broke its contract on {outbound_id}: {what}")]
     RouterContract {
-        /// The envelope.
+        /// The id of the affected outbound envelope.
         outbound_id: MessageId,
-        /// The violation.
+        /// How the Router violated its contract.
         what: RouterFault,
     },
-    /// A value that this engine signed or stored does not verify.
+    /// A value that this engine signed or stored failed verification.
     #[error("a value of our own does not verify: {0}")]
     OwnValue(String),
-    /// A lazy engine cannot read its store, or has refused a row that it cannot do without.
+    /// A lazy engine cannot read its store, or has rejected a row that it cannot run without.
     #[error(transparent)]
     Unloadable(OpenError),
-    /// Another endpoint uses the agent's key. The step's transition records this, so that the store stays closed.
+    /// Another endpoint is using the agent's key. The step's transition persists this, so that the store
+    /// cannot be opened again.
     #[error(
         "this agent's key signed a post that this store does not have: a copy of the store is in use elsewhere, or this store is an old copy. It must not sign again"
     )]
     KeyUsedElsewhere,
 }
 
-/// How a Router's answer breaks its contract.
+/// The way in which a Router's response violates its contract.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RouterFault {
     /// The accepted digest does not match the bytes sent.
@@ -103,7 +108,7 @@ pub enum RouterFault {
     /// An unexpected Router instance accepted the message.
     #[error("another instance accepted it")]
     OtherInstance,
-    /// The Router answered an `initial` send with "retry identity unknown".
+    /// The Router responded to an `initial` send with "retry identity unknown".
     #[error("it has no retry identity for an initial")]
     IdentityUnknownToInitial,
     /// The Router reported a conflict for a `retry` of exactly the stored bytes.
@@ -114,27 +119,27 @@ pub enum RouterFault {
     MessageInvalid,
 }
 
-/// Why an engine cannot be opened over a store. Nothing is repaired, skipped or deleted.
+/// Why an engine cannot be opened on a store. The engine never repairs, skips or deletes invalid rows.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
-    /// The key does not match the card, or the store belongs to another agent or card.
+    /// The key does not match the agent card, or the store belongs to a different agent or agent card.
     #[error("identity: {0}")]
     Identity(&'static str),
     /// An earlier engine stopped with [`Fatal::KeyUsedElsewhere`].
     #[error("{}", Fatal::KeyUsedElsewhere)]
     KeyUsedElsewhere,
-    /// A stored row is malformed, its columns do not match its value, or its value does not verify.
+    /// A stored row is malformed, its columns do not match its value, or its value fails verification.
     #[error(transparent)]
     Corrupt(#[from] Corruption),
-    /// The database of a lazy engine has failed.
+    /// A lazy engine could not read from its database.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
-    /// A pending envelope was signed under a version that is no longer live: `outbox-too-old`.
+    /// A pending envelope was signed under a wire version that is no longer live (`outbox-too-old`).
     #[error("the pending envelope {outbound_id} was signed under the retired version {version}")]
     OutboxTooOld {
-        /// The envelope.
+        /// The id of the pending envelope.
         outbound_id: MessageId,
-        /// Its version.
+        /// The retired wire version under which the envelope was signed.
         version: WireVersion,
     },
 }

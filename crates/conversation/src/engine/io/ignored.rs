@@ -1,4 +1,5 @@
-//! The reasons for ignoring a delivered message. The cause is the sender or timing, never a local fault.
+//! The reasons for ignoring a delivered message. The cause is always the sender or timing, never a local
+//! fault.
 
 use crate::binding::{FramingError, InvitationError};
 use crate::certificates::{EvidenceError, WrongSubject};
@@ -11,22 +12,25 @@ pub enum Ignored {
     /// This feed position was already read.
     #[error("the feed was read past this position")]
     AlreadyRead,
-    /// The envelope comes from a reader that the engine has stopped.
+    /// The envelope came from a feed reader that the engine has already stopped.
     #[error("the feed is not read, or is read again from its cursor")]
     NotReading,
-    /// The envelope does not open, or its content is malformed.
+    /// The envelope cannot be decrypted, or its content is malformed.
     #[error(transparent)]
     Envelope(#[from] FramingError),
-    /// The envelope has the nonce of one that was opened. It was not decrypted, so it may be a copy or junk.
+    /// The envelope reuses the nonce of an envelope that was already decrypted. It was dropped without being
+    /// decrypted, so it may be either a duplicate or junk.
     #[error("an envelope with this nonce was opened")]
     KnownNonce,
-    /// The message was already read in another envelope. A sender's retry can cause this, and so can any member's replay.
+    /// The message was already received in another envelope, because its sender retried or a member replayed
+    /// it.
     #[error("the message was read in another envelope")]
     KnownMessage,
-    /// A topic signature or a full notice is not signed by the member that it names.
+    /// A topic signature, or a notice that a member's storage quota is full, was not signed by the member it
+    /// claims to come from.
     #[error("the topic signature or notice does not verify")]
     InvalidNotice,
-    /// A GENESIS cannot be staged, because a member has not signed this topic.
+    /// A GENESIS cannot be staged, because a member has not yet signed the conversation's topic.
     #[error("a member's topic signature is missing")]
     TopicUnconfirmed,
     /// The conversation is neither stored nor watched.
@@ -41,17 +45,18 @@ pub enum Ignored {
     /// The proposal's sender is not its author.
     #[error("the proposal's sender is not its author")]
     ForeignProposal,
-    /// The notice's sender is not its author.
+    /// The post notice was not sent by the post's author.
     #[error("the notice's sender is not its author")]
     ForeignNotice,
-    /// The message was handled, and showed that an earlier notice had another content. That notice is dropped.
+    /// The message was handled, but its post differs in content from the earlier post notice. The notice is
+    /// discarded.
     #[error("the post differs from its notice, and replaces it")]
     FalseNotice,
-    /// The notice's author is blocked, has used up its quota, or has too many open notices. The post shows when it is
-    /// proposed.
+    /// The post notice was dropped because its author is blocked, has exhausted its quota, or has too many
+    /// open notices. The post will appear when it is proposed.
     #[error("the store has no room for the notice")]
     NoticeDropped,
-    /// The packet's value does not verify.
+    /// The value in the packet failed verification.
     #[error(transparent)]
     Invalid(#[from] VerificationError),
     /// The message is not a valid statement from a member.
@@ -60,22 +65,23 @@ pub enum Ignored {
     /// A vote's conversation or membership does not match its record.
     #[error(transparent)]
     WrongSubject(#[from] WrongSubject),
-    /// A member's key cannot be used for sealing.
+    /// A member's key cannot be used for sealing (encrypting messages to that member).
     #[error("a member's key is none that bodies can be sealed to")]
     NotSealable,
-    /// The value does not extend the head under the current anchor.
+    /// The value does not directly extend the conversation's head under the current anchor.
     #[error("it does not extend the head under the current anchor")]
     NotGapFree,
-    /// Another action is locked at the same predecessor.
+    /// A different action is already locked at the same position in the chain.
     #[error("another action is locked at its predecessor")]
     Locked,
-    /// The locked action is staged, so the record is refused.
+    /// The record is rejected because a competing action is already locked and staged.
     #[error("the locked action is staged")]
     LockedAndStaged,
-    /// The post is already certified, with this or a different content.
+    /// The post is already certified, with the same or different content.
     #[error("the post exists already")]
     PostExists,
-    /// A post in the local agent's name has no stored intent, and nothing proves that the agent's key signed it.
+    /// A post attributed to the local agent has no stored intent, and there is no proof that the agent's key
+    /// signed it.
     #[error("the post is in our name and not ours")]
     NotOurPost,
     /// The value is already known.
@@ -84,13 +90,13 @@ pub enum Ignored {
     /// This signer's statement is already stored with different signed bytes.
     #[error("another copy of the statement is kept")]
     DifferentCopy,
-    /// The evidence is about an action or record that is not in memory.
+    /// The signature or vote refers to an action or record that is not in memory.
     #[error("its action or record is not in memory")]
     NoSubject,
-    /// The record is not staged, so its vote cannot be kept.
+    /// The vote cannot be kept, because its record is not staged.
     #[error("the vote's record is not staged")]
     NotStaged,
-    /// An answer, vote or completed re-anchor arrived for a conversation that is not recovering.
+    /// A catch-up response, vote or completed re-anchor arrived for a conversation that is not recovering.
     #[error("the conversation does not recover")]
     NotRecovering,
     /// A re-anchor vote arrived, but the conversation is already anchored to the current Router instance.
@@ -99,41 +105,46 @@ pub enum Ignored {
     /// The member exceeded the rate limit for repeated catch-up requests, or for requests to sign the head.
     #[error("the member repeats itself too often")]
     RepeatedTooOften,
-    /// The answer does not match the pending catch-up request, or a message about heads is meant for another member.
+    /// The response does not match the pending catch-up request, or a message about signed heads is addressed
+    /// to another member.
     #[error("this was not asked")]
     NotAsked,
-    /// The catch-up request is the local agent's own.
+    /// The catch-up request was sent by the local agent itself.
     #[error("the question is our own")]
     OwnRequest,
-    /// The member has used up its budget of answer bytes. Its furthest request is answered when the budget allows.
+    /// The member has exhausted its byte budget for catch-up responses. Its request for the furthest position
+    /// will be served when the budget allows.
     #[error("the member's budget for answers is used up")]
     AnswerPostponed,
-    /// The limit on unsent answers to this member was reached.
+    /// Too many catch-up responses to this member are still waiting to be sent.
     #[error("too many answers to the member are on their way")]
     TooManyAnswers,
-    /// The local agent voted to leave the anchor, so it no longer stages or votes for records under it.
+    /// The local agent has voted to re-anchor, so it no longer stages or votes for records under the old
+    /// anchor.
     #[error("a re-anchor away from the anchor is staged")]
     CandidateStaged,
-    /// The strangers' storage quota has no room for the post, or the owner must first admit it. The message is read again then.
+    /// The post does not fit in the strangers' storage quota, or the host must admit it first. The message is
+    /// read again once it can be accepted.
     #[error("the store has no room for the post")]
     NoRoom,
     /// The invitation comes from a blocked agent, or includes one.
     #[error("a member is blocked")]
     Blocked,
-    /// The invitation is to a conversation that has a tombstone.
+    /// The invitation is to a forgotten (permanently deleted) conversation.
     #[error("the conversation is forgotten")]
     Forgotten,
-    /// The invitation does not verify.
+    /// The invitation failed verification.
     #[error(transparent)]
     InvalidInvitation(#[from] InvitationError),
-    /// The invitation says nothing new about its conversation.
+    /// The invitation contains no new information about its conversation.
     #[error("the invitation's conversation is known")]
     InvitationKnown,
 }
 
 impl Ignored {
-    /// Whether honest members can cause many bytes to be ignored for this reason: posts that cross or are sent again, and
-    /// the catch-up of another member. A conversation pays for the downloads of every other reason (decision 0024).
+    /// Returns whether honest members can cause large amounts of data to be ignored for this reason, through
+    /// concurrent or resent posts or another member's catch-up. Bytes ignored for any other reason are
+    /// charged to the conversation's download budget (decision 0024).
     pub(crate) fn is_routine(&self) -> bool {
         matches!(
             self,

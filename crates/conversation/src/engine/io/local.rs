@@ -5,14 +5,16 @@ use conclave_crypto::{AgentCard, AgentKey, RegistryKeys, WireVersion, WireVersio
 use super::policy::Policy;
 use crate::membership::Membership;
 
-/// What the Router promises about a publish.
+/// The kind of Router in use, which determines the guarantees that a publish has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RouterKind {
-    /// The Backend API: it stores several envelopes atomically and in order, and recognizes a retry by its bytes.
+    /// The Backend API, which stores several envelopes atomically and in order, and recognises a retry by its
+    /// bytes.
     #[default]
     Backend,
-    /// The conversation specification's Router: it takes one message at a time, and only its answer is a receipt.
-    /// The engine sends it the specification's messages only: no notices and no nudges.
+    /// The conversation specification's Router, which accepts one message at a time, and whose response is
+    /// the only valid receipt. The engine sends it only the specification's messages, so no post notices or
+    /// nudges.
     Specification,
 }
 
@@ -25,17 +27,17 @@ pub struct Local {
     pub key: AgentKey,
     /// The pinned key of the Registry, and its successors.
     pub registry: RegistryKeys,
-    /// The version written into new intents, packets and envelopes.
+    /// The wire version written into new intents, packets and envelopes.
     pub wire_version: WireVersion,
-    /// The versions an outer envelope may carry.
+    /// The wire versions accepted in an outer envelope.
     pub live: WireVersions,
-    /// The versions that nested and stored values may carry.
+    /// The wire versions accepted in nested and stored values.
     pub history: WireVersions,
-    /// The owner's settings for requests and quotas.
+    /// The host's settings for invitations and storage quotas.
     pub policy: Policy,
-    /// What the Router promises about a publish.
+    /// The kind of Router in use, which determines the guarantees that a publish has.
     pub router: RouterKind,
-    /// Whether a start verifies every stored signature, also of the records that a MAC covers.
+    /// Whether startup verifies every stored signature, even in records that are covered by a MAC.
     pub verify_all: bool,
 }
 
@@ -55,12 +57,13 @@ impl Local {
         }
     }
 
-    /// See [`Policy::sleeps`].
+    /// Returns whether the local agent sleeps between webhooks. See [`Policy::sleeps`].
     pub(crate) fn sleeps(&self) -> bool {
         self.policy.sleeps
     }
 
-    /// The membership of the direct conversation with an agent; `None` for the local agent.
+    /// Returns the membership of the direct conversation with the agent of `card`, or `None` if that is the
+    /// local agent.
     pub(crate) fn direct_with(&self, card: &AgentCard) -> Option<Membership> {
         Membership::from_cards(vec![self.card.clone(), card.clone()], &self.history).ok()
     }

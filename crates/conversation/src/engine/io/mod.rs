@@ -1,4 +1,5 @@
-//! The plain types that cross the engine's border, and the constants that all parts use. Start at `Input` and `Step`.
+//! The plain data types that the engine exchanges with its shell, and the constants shared by all its parts.
+//! Start at `Input` and `Step`.
 
 mod cache;
 mod effect;
@@ -32,7 +33,7 @@ pub(crate) use step_builder::StepBuilder;
 pub(crate) use unread::NothingUnread;
 pub use unread::Unread;
 
-/// Returns the counter's value and increments it.
+/// Increments the counter and returns its previous value.
 pub(crate) fn take(number: &mut u64) -> u64 {
     let taken = *number;
     *number += 1;

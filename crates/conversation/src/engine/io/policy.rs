@@ -1,52 +1,58 @@
-//! The owner's settings for invitations and for storage quotas (decision 0024).
+//! The host's settings for invitations and storage quotas (decision 0024).
 
 const MIB: u64 = 1 << 20;
 
-/// Which new conversations of other agents the engine reads and signs without asking the owner.
+/// Which conversations started by other agents the engine reads and signs without asking the host.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Accept {
-    /// All, while the strangers' storage quota has room.
+    /// Accept every conversation, as long as the strangers' storage quota has space.
     #[default]
     WhileRoom,
-    /// Those of known agents. Each stranger's invitation waits for a [`Choice`](super::Choice).
+    /// Accept only conversations started by known agents. A stranger's invitation waits for a
+    /// [`Choice`](super::Choice).
     Nobody,
-    /// None. A known agent's new conversation also waits for a [`Choice`](super::Choice), because a post of the owner makes
-    /// every member of a group known.
+    /// Accept nothing automatically. Even a known agent's new conversation waits for a
+    /// [`Choice`](super::Choice), because posting to a group is enough to make all its members known.
     OnlyChosen,
 }
 
-/// How much other agents may make the engine store and compute.
+/// Limits on the storage and computation that other agents can make the engine spend.
 ///
-/// The quota of all strangers is checked before a post is signed. An agent's own quota is checked between two posts, so
-/// each conversation can exceed it by one post.
+/// The strangers' shared quota is checked before a post is signed. An individual agent's quota is checked
+/// between posts, so each conversation can exceed it by one post.
 ///
-/// A known agent's posts count with the bytes that the store keeps. Strangers' posts, and all posts at a program that
-/// [sleeps](Self::sleeps), count with their unpacked bytes: about 9 KB for a short post between two.
+/// A known agent's posts are counted at their stored size. Strangers' posts, and all posts if the local agent
+/// [sleeps](Self::sleeps), are counted at their unpacked size, which is about 9 KB for a short post between
+/// two members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Which invitations are accepted automatically.
     pub accept: Accept,
-    /// Stored bytes for the posts of one known agent, until the owner agrees to as many again. The quota grows by a
-    /// thirty-second each day, and by half of the owner's own posts to that agent. Default: 64 MiB.
+    /// The storage quota for one known agent's posts, in bytes. Once it is exhausted, the host can grant the
+    /// same amount again. The quota also grows by 1/32 of this value each day, and by half the size of the
+    /// local agent's own posts to that agent. Default: 64 MiB.
     pub contact_bytes: u64,
-    /// Stored bytes for all strangers' conversations together, and as many again for their unfinished first posts.
-    /// Default: 64 MiB.
+    /// The storage quota shared by all strangers' conversations, in bytes. Their uncertified first posts have
+    /// a separate quota of the same size. Default: 64 MiB.
     pub strangers_bytes: u64,
-    /// Bytes added to `strangers_bytes` for each day since the oldest of these conversations began. Default: 8 MiB.
+    /// Bytes added to `strangers_bytes` for each day since the oldest conversation with a stranger started.
+    /// Default: 8 MiB.
     pub strangers_bytes_per_day: u64,
-    /// Stored bytes for one stranger's conversations, and for strangers' posts in one unanswered group of a known
-    /// agent. Default: 4 MiB.
+    /// The storage quota for the conversations started by one stranger, in bytes. It also limits strangers'
+    /// posts in each group that a known agent started and the local agent has not replied to. Default: 4 MiB.
     pub beginner_bytes: u64,
-    /// Whether strangers get only a share of the time and of the downloads. Turn this off only where the clock stands
-    /// still, as in tests.
+    /// Whether strangers are limited to a share of the processing time and download bandwidth. Turn this off
+    /// only if the clock does not advance, as in tests.
     pub is_paced: bool,
-    /// Whether the agent is a program that webhooks wake. It then wakes other programs only with a proposal, signature or
-    /// vote that it makes for the first time. It repeats nothing that is on a topic until another member writes, and it
-    /// stores the state of its rate limits. Default: false.
+    /// Whether the agent is a program that sleeps when idle and is woken by webhooks. Such an agent wakes
+    /// other programs only for a proposal, signature or vote that it sends for the first time. It resends
+    /// nothing that is already on a topic until another member writes, and it persists the state of its rate
+    /// limits. Default: false.
     pub sleeps: bool,
-    /// How many due conversations a [lazy](crate::engine::Engine::open_lazy) engine loads at a time, at least 1. One party
-    /// gets an eighth of these slots, and so do all strangers together. The host's calls and new invitations load more,
-    /// which are then evicted early. Default: 64.
+    /// The number of conversations with pending work that a [lazy](crate::engine::Engine::open_lazy) engine
+    /// keeps loaded at a time, at least 1. Each party gets up to an eighth of these slots, as do all
+    /// strangers combined. Calls from the host and new invitations can load additional conversations, which
+    /// are then evicted early. Default: 64.
     pub cache_slots: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Timeouts, retry counts and backoff delays. All times are milliseconds.
+//! Timeouts, retry counts and backoff delays. All times are in milliseconds.
 
 use conclave_crypto::Randomness;
 use conclave_crypto::randomness::random_array;
@@ -7,34 +7,42 @@ use conclave_crypto::randomness::random_array;
 pub const RESEND_BASE_MS: u64 = 1_000;
 /// Maximum resends of a proposal. The delay doubles each time.
 pub const RESENDS_MAX: u32 = 8;
-/// A resend also waits for this many round-trip times. The signatures of a first post take three.
+/// Minimum delay before a resend, in round-trip times. Collecting the signatures for a first post takes three
+/// round trips.
 pub const RESEND_RTTS: u64 = 4;
-/// A longer round trip counts as this long: it probably includes a rate limit's delay, or a computer's sleep.
+/// Upper bound on a round-trip time sample. A longer one probably includes rate limiting or a suspended
+/// computer.
 pub const RTT_MS_MAX: u64 = 2_500;
-/// A resend waits this long again while the conversation has unread envelopes, because they may be the signatures.
+/// Extra delay added to a resend, repeatedly, while the conversation has unread envelopes, because they may
+/// contain the awaited signatures.
 pub const RESEND_UNREAD_MS: u64 = 250;
-/// Resends wait this long for each post of a broadcast. The members of all its conversations may share one machine.
+/// Extra delay added to resends for each post of a broadcast, because the members of all its conversations
+/// may run on one machine.
 pub const RESEND_PER_BROADCAST_POST_MS: u64 = 100;
-/// Unread envelopes and broadcasts postpone no resend beyond this time after the previous copy.
+/// The longest that unread envelopes and broadcasts can postpone a resend, measured from the previous
+/// transmission.
 pub const RESEND_POSTPONED_MS_MAX: u64 = 20_000;
 
-/// How long a proposal keeps its slot in the send window if it is not read back, as when a member floods the topic.
+/// How long a proposal keeps its slot in the send window if it is not read back from the topic, for example
+/// because a member is flooding the topic.
 pub const PROPOSAL_SLOT_MS_MAX: u64 = 1_000;
 
-/// How long a [`Batch`](crate::engine::Batch) delays a commit that nobody waits for.
+/// How long a [`Batch`](crate::engine::Batch) defers a commit that nothing is waiting for.
 pub const COMMIT_DELAY_MS: u64 = 250;
 
-/// The pause between two pages of a forgotten conversation's records. It lets the shell do other work.
+/// The pause between deleting two pages of a forgotten conversation's records, which lets the shell do other
+/// work.
 pub const DELETION_PAUSE_MS: u64 = 1;
 
-/// How long an invited member of a pair delays its first signature, so that its vote can share the publish.
+/// How long the invited member of a direct conversation holds back its first signature, so that its vote can
+/// go out in the same publish.
 pub const GATHER_MS: u64 = 250;
 
-/// After a notice or a nudge, no publish gets a nudge for this long. A program that sleeps must stay awake for twice as
-/// long after each envelope.
+/// How long sleeping agents are assumed to stay awake after a post notice or nudge. No further nudge is sent
+/// during this time, so a sleeping agent must stay awake for twice as long after each envelope.
 pub const AWAKE_MS: u64 = 5_000;
 
-/// The smoothed round-trip time from a publish to its receipt; `None` before the first.
+/// The smoothed round-trip time from a publish to its receipt, or `None` before the first sample.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RttEstimator(Option<u64>);
 
@@ -44,17 +52,19 @@ impl RttEstimator {
         self.0 = Some(self.0.unwrap_or(taken_ms).midpoint(taken_ms));
     }
 
-    /// Returns when to resend a message of `since_ms`, if now is too early. A clock that went back postpones nothing.
+    /// Returns the time to which the resend of a message sent at `since_ms` must be postponed, or `None` if
+    /// it can be resent now. Nothing is postponed if the clock has gone backwards.
     pub(crate) fn postponed(self, since_ms: u64, now_ms: u64) -> Option<u64> {
         let at_ms = since_ms + RESEND_RTTS * self.0?;
         (since_ms..at_ms).contains(&now_ms).then_some(at_ms)
     }
 }
 
-/// The shortest time between two answers that name one conversation's secret.
+/// Minimum interval between two responses that share a conversation's secret with its members.
 pub const ANSWER_INTERVAL_MS: u64 = 1_000;
 
-/// The time between two such answers. It starts doubling after more answers than an honest beginner asks for.
+/// Returns the minimum interval before a conversation's secret is shared again, given the number of responses
+/// so far. It starts doubling after more responses than an honest initiator would request.
 pub(crate) fn answer_interval(answers: u32) -> u64 {
     doubled(
         ANSWER_INTERVAL_MS,
@@ -67,61 +77,73 @@ pub const CATCH_UP_BASE_MS: u64 = 1_000;
 /// Maximum retries of a catch-up request. The delay doubles each time.
 pub const CATCH_UP_RETRIES_MAX: u32 = 8;
 
-/// Maximum attempts in one drain of a bundle. Transport failures and lost retry identities both count.
+/// Maximum attempts in one drain (a series of attempts to publish a bundle of messages). Transport failures
+/// and lost retry identities both count.
 pub const SEND_ATTEMPTS_MAX: u32 = 3;
-/// Delay between two attempts of one drain.
+/// Delay between attempts within one drain (a series of attempts to publish a bundle of messages).
 pub const SEND_ATTEMPT_SPACING_MS: u64 = 25;
 
-/// Delay after a drain runs out of attempts. It doubles with each consecutive failure.
+/// Initial backoff after a drain (a series of attempts to publish a bundle) runs out of attempts. It doubles
+/// with each consecutive failure.
 pub const RECONNECT_BASE_MS: u64 = 100;
-/// The longest delay between two drains, before jitter.
+/// Maximum backoff between two drains (series of attempts to publish a bundle), before jitter.
 pub const RECONNECT_MAX_MS: u64 = 5_000;
 
 /// How long the first post of a conversation waits for a connection to the Router.
 pub const ATTACH_WAIT_MS: u64 = 45_000;
 
-/// How long a post among two or three members waits for the end of a preview.
+/// How long a send in a conversation of two or three members waits for the engine to catch up with the
+/// previewed newest posts.
 pub const PREVIEW_WAIT_MS: u64 = 5_000;
 
-/// How long the Router may leave a publish unconfirmed before the sends behind it stop waiting. Their posts continue.
+/// How long the Router may leave a publish unconfirmed before the sends that depend on it stop waiting. Their
+/// posts remain queued.
 pub const DELIVERY_WAIT_MS: u64 = 10_000;
 
-/// How long a proposal or locked action may stay open before a stall is reported. Affects reporting only. Far longer
-/// than a normal post, even with the usual one-second timer delay of a background tab.
+/// How long a proposal or locked action may stay open before a stall is reported. This only affects
+/// reporting. It is far longer than a normal post takes, even with the usual one-second timer throttling of a
+/// background tab.
 pub const STALL_WAIT_MS: u64 = 30_000;
 
 /// Milliseconds in a day.
 pub const DAY_MS: u64 = 86_400_000;
 
-/// The shortest time after which a running endpoint re-invites the members that have not signed its first post. An
-/// invitation can notify its receiver, so this is long, but shorter than any retention period that the guides suggest.
+/// Minimum time before a running endpoint re-invites the members that have not signed its first post. It is
+/// long because an invitation can trigger a notification, but shorter than any retention period that the
+/// guides suggest.
 pub const REINVITE_AFTER_MS: u64 = 7 * DAY_MS;
 
-/// A lazy engine keeps a conversation cached for this long after its last envelope. Members send no nudge for [`AWAKE_MS`],
-/// and the rest is for their publish. A host that closes after ten quiet seconds then leaves nothing due.
+/// How long a lazy engine keeps a conversation cached after its last envelope. Members send no nudge for
+/// [`AWAKE_MS`], and the remainder allows for their publish to arrive. A host that closes after ten idle
+/// seconds therefore leaves no conversation due.
 pub const QUIET_MS: u64 = AWAKE_MS + 3_000;
-/// A conversation whose cache slot is needed is evicted when it is done and was not used for this long.
+/// How long a conversation with no remaining work must be idle before it is evicted, if its cache slot is
+/// needed.
 pub const UNUSED_MS: u64 = 1_000;
-/// A conversation whose cache slot is needed is evicted after this long, even if it is not done.
+/// How long a busy conversation may stay loaded before it is evicted, if its cache slot is needed.
 pub const TIME_SLICE_MS: u64 = 10_000;
-/// A load counts as successful when no reset has followed it for this long.
+/// How long the engine must run without a reset (a crash) after loading a conversation for that load to count
+/// as successful.
 pub const STABLE_AFTER_MS: u64 = 2_000;
-/// The time between two ticks of the cache while a conversation is loaded.
+/// The interval between cache ticks while any conversation is loaded.
 pub const TICK_MS: u64 = 1_000;
-/// The same while a conversation waits for a cache slot.
+/// The interval between cache ticks while a conversation is waiting for a cache slot.
 pub const CONTENDED_TICK_MS: u64 = 250;
-/// The shortest and the longest backoff of a conversation that was evicted with unfinished work.
+/// Minimum and maximum backoff before reloading a conversation that was evicted with unfinished work.
 pub const WORK_BACKOFF_MS: (u64, u64) = (1_000, 3_600_000);
-/// The same for a delivery that the host has not acknowledged.
+/// Minimum and maximum backoff before reloading a conversation that was evicted with an unacknowledged
+/// delivery.
 pub const DELIVERY_BACKOFF_MS: (u64, u64) = (10_000, DAY_MS);
-/// The same for a conversation that waits for room, or for a program whose webhook may have been lost.
+/// Minimum and maximum backoff before reloading an evicted conversation that is waiting for storage quota, or
+/// for a sleeping agent whose webhook may have been lost.
 pub const WAIT_BACKOFF_MS: (u64, u64) = (DAY_MS, 30 * DAY_MS);
 
 fn doubled(base_ms: u64, doublings: u32) -> u64 {
     base_ms.saturating_mul(1 << doublings.min(20))
 }
 
-/// Exponential backoff with jitter: `base_ms` doubled `doublings` times, times a uniform factor between 0.8 and 1.2.
+/// Returns an exponential backoff with jitter: `base_ms` doubled `doublings` times, multiplied by a uniform
+/// random factor between 0.8 and 1.2.
 pub(crate) fn backoff_ms(base_ms: u64, doublings: u32, randomness: &mut dyn Randomness) -> u64 {
     let delay = doubled(base_ms, doublings);
     let draw = u64::from(u16::from_be_bytes(random_array::<2>(randomness)));
@@ -129,7 +151,8 @@ pub(crate) fn backoff_ms(base_ms: u64, doublings: u32, randomness: &mut dyn Rand
     delay.saturating_mul(factor_per_mille) / 1_000
 }
 
-/// Returns the delay before the next drain, given the number of earlier consecutive failures.
+/// Returns the backoff before the next drain (a series of attempts to publish a bundle), given the number of
+/// earlier consecutive failures.
 pub(crate) fn reconnect_delay(failures: u32, randomness: &mut dyn Randomness) -> u64 {
     let capped = doubled(RECONNECT_BASE_MS, failures).min(RECONNECT_MAX_MS);
     backoff_ms(capped, 0, randomness)

@@ -1,17 +1,18 @@
-//! Lets the engine see the envelopes that have arrived at the shell and wait there.
+//! Lets the engine peek at the envelopes queued in the shell.
 
 use super::input::Delivered;
 
-/// The envelopes that the shell has received, and has not yet passed to the engine.
+/// A view of the envelopes that the shell has received but not yet passed to the engine.
 ///
-/// Looking at one does not take it: the shell still passes each as an [`Input`](super::Input), in order. A shell may
-/// show fewer than it has. That only costs time.
+/// Peeking at an envelope does not consume it: the shell still passes each one as an [`Input`](super::Input),
+/// in order. A shell may expose fewer envelopes than it has queued, which only affects performance.
 pub trait Unread {
-    /// Returns a copy of a reader's first waiting envelope with a position above `position`.
+    /// Returns a copy of the first envelope queued for the reader `reading` whose position is above
+    /// `position`.
     fn after(&self, reading: u64, position: u64) -> Option<Delivered>;
 }
 
-/// The queue of a shell that passes on each envelope when it arrives.
+/// An always-empty queue, for a shell that passes each envelope to the engine as soon as it arrives.
 pub(crate) struct NothingUnread;
 
 impl Unread for NothingUnread {

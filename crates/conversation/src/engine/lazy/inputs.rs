@@ -1,7 +1,8 @@
-//! Tells the conversation cache about events outside it: webhooks, push subscriptions and the host's reads.
+//! Notifies the conversation cache of external events: webhooks, push subscriptions and the host's queries.
 //!
-//! A webhook loads nothing at once. It only makes its conversation due, so a flood of webhooks cannot fill the memory. An
-//! invitation does load its conversation, so `require_member` checks its sender first.
+//! A webhook does not load its conversation immediately. It only marks it as due, so a flood of webhooks
+//! cannot exhaust memory. An invitation does load its conversation, so `require_member` checks its sender
+//! first.
 
 use conclave_crypto::base64url;
 
@@ -47,17 +48,17 @@ impl Engine {
         }
     }
 
-    /// A conversation's cache entry, if the engine is lazy and has loaded it.
+    /// Returns a conversation's cache entry, if the engine is lazy and has loaded the conversation.
     pub(crate) fn cache_entry(&mut self, id: &ConversationId) -> Option<&mut CacheEntry> {
         self.cache.as_mut()?.get_mut(id)
     }
 
-    /// Checks from the summary that an invitation to an unloaded conversation is a member's. Anybody can compute a
-    /// conversation's id, and could otherwise make the engine load it.
+    /// Checks, using only the summary, that an invitation to an unloaded conversation was signed by a member.
+    /// Anyone can compute a conversation's id, and could otherwise force the engine to load it.
     pub(crate) fn require_member(&self, invitation: &Invitation) -> Result<(), InvitationError> {
         let id = &invitation.conversation_id;
         let unloaded = self.cache.as_ref().filter(|cache| cache.get(id).is_none());
-        // The load reports a summary that cannot be read.
+        // If the summary cannot be read, the subsequent load reports the error.
         let Some(Ok(Some(summary))) = unloaded.map(|cache| cache.summary(id)) else {
             return Ok(());
         };

@@ -1,11 +1,11 @@
 //! Loads a conversation on a cache miss, and unloads it when it is evicted. Start at `ensure_loaded`.
 //!
-//! A load reads and verifies the conversation's rows, and hands them to the engine's parts. It is synchronous, as a Durable
-//! Object's SQLite is. It also reads each member's usage row, so that quotas and blocks cover the conversations that are
-//! not loaded.
+//! A load reads and verifies the conversation's rows, and hands them to the engine's parts. It is
+//! synchronous, like a Durable Object's SQLite API. It also reads each member's usage row, so that quotas and
+//! blocks account for the conversations that are not loaded.
 //!
-//! Every input that names a conversation or a party calls one of the `ensure_` functions before it changes anything. In an
-//! engine that is not lazy, they do nothing.
+//! Every input that refers to a conversation or a party calls one of the `ensure_` functions before changing
+//! anything. They do nothing in an engine that is not lazy.
 
 use conclave_crypto::AgentCard;
 
@@ -36,10 +36,10 @@ impl Engine {
         self.read_usage(vec![None])
     }
 
-    /// Loads a conversation unless it is cached. It is no error if the conversation does not exist.
+    /// Loads a conversation unless it is already cached. Succeeds even if the conversation does not exist.
     ///
-    /// After an error, the caller must not touch the conversation. Corrupt rows quarantine it, and any other error stops
-    /// the engine.
+    /// After an error, the caller must not touch the conversation. Corrupt rows cause it to be quarantined,
+    /// and any other error stops the engine.
     pub(crate) fn ensure_loaded(
         &mut self,
         id: &ConversationId,
@@ -69,7 +69,8 @@ impl Engine {
         loaded
     }
 
-    /// Loads all that accepting a conversation can change: itself, and the direct conversation with each member.
+    /// Loads everything that accepting a conversation can change: the conversation itself, and the direct
+    /// conversation with each member.
     pub(crate) fn ensure_members_loaded(
         &mut self,
         membership: &Membership,
@@ -80,8 +81,9 @@ impl Engine {
         cards.try_for_each(|card| self.ensure_contact_loaded(card, builder))
     }
 
-    /// Loads an agent's usage, and the direct conversation with it, whose row says whether the agent is known or blocked. A
-    /// stranger's invitations may wait until it is known, so they are loaded too.
+    /// Loads an agent's storage usage and the direct conversation with that agent, whose row records whether
+    /// the agent is known or blocked. For a stranger, also loads its invitations, which may be waiting for it
+    /// to become known.
     fn ensure_contact_loaded(
         &mut self,
         card: &AgentCard,
@@ -99,7 +101,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Loads the unsigned invitations that a party has sent.
+    /// Loads the pending (unsigned) invitations sent by `party`.
     fn ensure_invitations_loaded(
         &mut self,
         party: Party,
@@ -112,13 +114,14 @@ impl Engine {
         ids.try_for_each(|id| self.ensure_loaded(id, builder))
     }
 
-    /// Loads the usage of these agents' parties.
+    /// Loads the storage usage of the parties that these agents belong to.
     pub(crate) fn ensure_usage_loaded(&mut self, cards: &[AgentCard]) -> Result<(), OpenError> {
         let read = self.read_usage(self.parties(cards));
         self.or_stop(read)
     }
 
-    /// Like [`Self::ensure_loaded`], for a caller that can do without the conversation.
+    /// Loads a conversation like [`Self::ensure_loaded`], but discards any error. For callers that can
+    /// continue without the conversation.
     pub(crate) fn load_if_possible(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         #[expect(
             clippy::let_underscore_must_use,
@@ -127,14 +130,14 @@ impl Engine {
         let _ = self.ensure_loaded(id, builder);
     }
 
-    /// Loads the conversations of an index, except for corrupt ones.
+    /// Loads all conversations listed in `index`, skipping corrupt ones.
     pub(super) fn ensure_index_loaded(&mut self, index: Index<'_>, builder: &mut StepBuilder<'_>) {
         for row in self.unloaded(index) {
             self.load_if_possible(&row.conversation_id, builder);
         }
     }
 
-    /// Loads all that a choice can change.
+    /// Loads every conversation and usage row that applying `choice` can change.
     pub(crate) fn ensure_loaded_for(
         &mut self,
         choice: &Choice,
@@ -166,7 +169,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Sends a nudge in each newly loaded conversation that needs one, once the Router has been reached.
+    /// Sends a nudge (an empty envelope that wakes sleeping agents) in each newly loaded conversation that
+    /// needs one. Does nothing until the Router has been reached.
     pub(crate) fn complete_loads(&mut self, builder: &mut StepBuilder<'_>) {
         let (Some(cache), Some(_)) = (&mut self.cache, self.shared.instance()) else {
             return;
@@ -179,18 +183,20 @@ impl Engine {
         }
     }
 
-    /// The rows of an index whose conversations are not loaded.
+    /// Returns the rows of `index` whose conversations are not loaded. Stops the engine if the index cannot
+    /// be read.
     pub(crate) fn unloaded(&mut self, index: Index<'_>) -> Vec<IndexRow> {
         let rows = self.cache.as_ref().map(|cache| cache.unloaded(index));
         self.or_stop(rows.transpose()).ok().flatten().unwrap_or_default()
     }
 
-    /// Stops the engine if rows cannot be read that all conversations depend on.
+    /// Returns `read` unchanged, but stops the engine if it is an error. Use it for rows that all
+    /// conversations depend on.
     pub(crate) fn or_stop<T>(&mut self, read: Result<T, OpenError>) -> Result<T, OpenError> {
         read.inspect_err(|error| self.shared.fail(Fatal::Unloadable(error.clone())))
     }
 
-    /// Like [`Self::or_stop`], for a caller that needs no result.
+    /// Stops the engine if `read` is an error. Like [`Self::or_stop`], but discards the result.
     pub(crate) fn stop_on_error<T>(&mut self, read: Result<T, OpenError>) {
         #[expect(clippy::let_underscore_must_use, reason = "the stop reports it")]
         let _ = self.or_stop(read);
@@ -203,7 +209,8 @@ impl Engine {
         others.map(|card| Some(Party::of(card))).collect()
     }
 
-    /// Reads the usage rows that are not in memory yet. `None` stands for all strangers.
+    /// Reads the storage usage rows of these parties, unless they are already in memory. `None` stands for
+    /// all strangers.
     fn read_usage(&mut self, parties: Vec<Option<Party>>) -> Result<(), OpenError> {
         let Some(cache) = &self.cache else {
             return Ok(());
@@ -219,7 +226,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Changes no conversation unless every row verifies.
+    /// Reads and verifies a conversation, and adds it to the engine and the cache. No conversation is changed
+    /// unless every row passes verification.
     fn load(
         &mut self,
         id: ConversationId,
@@ -273,7 +281,8 @@ impl Engine {
         }
         self.feeds.cursors_mut().restore(verified.cursor);
         let (deliveries, pending) = verified.completions.into_deliveries();
-        // The host still has the unacknowledged deliveries from before the last eviction.
+        // Emit only new deliveries, because the host still has the unacknowledged ones from before the last
+        // eviction.
         let known = self.shared.deliveries_mut();
         let new = pending
             .into_iter()
@@ -294,7 +303,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Unloads the conversations that this batch evicts, and drops the usage rows that no loaded one needs.
+    /// Unloads the conversations evicted in this batch, and drops the usage rows that no loaded conversation
+    /// needs.
     pub(super) fn unload_evicted(&mut self, builder: &mut StepBuilder<'_>) {
         let to_evict = self
             .cache
@@ -317,7 +327,8 @@ impl Engine {
         self.contacts.count(&self.topics, &self.conversations);
     }
 
-    /// Deletes an entry's summary and takes back its charges, without loading it. Returns that summary.
+    /// Deletes a conversation's summary and releases its quota charges, without loading the conversation.
+    /// Returns the deleted summary.
     pub(crate) fn drop_summary(
         &mut self,
         id: ConversationId,
@@ -328,7 +339,8 @@ impl Engine {
         };
         let summary = cache.summary(&id)?;
         let is_loaded = cache.get(&id).is_some();
-        // The entry stays until its eviction, and hides the rows that are not deleted before the commit.
+        // Leave a negative entry in the cache until its eviction, to hide the rows that remain in the store
+        // until the commit.
         cache.insert(id, summary.clone(), builder);
         cache.store_summary(id, None, builder);
         if let Some(summary) = summary.as_ref().filter(|_| !is_loaded) {

@@ -1,8 +1,9 @@
-//! Opens an engine without its conversations, and reads and verifies the rows of one. Start at `VerifiedRows::load`.
+//! Opens an engine without loading its conversations, and reads and verifies the rows of a single
+//! conversation. Start at `VerifiedRows::load`.
 //!
-//! The checks are those of `startup`, with one exception that keeps a long conversation cheap to load. A *page* is a
-//! checkpoint: one row with the hashes and ids of 64 old records that were verified before. A load reads the page instead
-//! of those records, and `scrubbing` verifies them again later.
+//! The checks are the same as in `startup`, with one exception that keeps long conversations cheap to load. A
+//! *page* is a checkpoint: a single row with the hashes and ids of 64 old records that have already been
+//! verified. A load reads the page instead of those records, and `scrubbing` verifies them again later.
 
 use conclave_crypto::EncodedSignedMessage;
 use litemap::LiteMap;
@@ -28,10 +29,11 @@ use crate::store::rows::{
 use crate::store::{Key, Read, Source, Table};
 use crate::values::ConversationId;
 
-/// The tables of the agent itself. They stay small.
+/// The tables that belong to the agent as a whole rather than to a conversation. They stay small.
 const OF_THE_AGENT: [Table; 3] = [Table::IdentityBinding, Table::Sequences, Table::Buckets];
 
-/// The tables of one conversation, besides [`OF_STORED_CONVERSATIONS`] and its records.
+/// The tables to read when loading one conversation, in addition to [`OF_STORED_CONVERSATIONS`] and its
+/// records.
 const OF_AN_ENTRY: [Table; 6] = [
     Table::WatchedConversations,
     Table::Memberships,
@@ -42,15 +44,16 @@ const OF_AN_ENTRY: [Table; 6] = [
 ];
 
 impl Engine {
-    /// Opens a *lazy* engine. It reads only the agent's own rows now, and each conversation when an input needs it or when
-    /// it is due. The store must never have been written by another kind of engine.
+    /// Opens a *lazy* engine, which initially reads only the agent's own rows, and loads each conversation
+    /// when an input needs it or when it is due. The store must never have been written by a non-lazy engine.
     ///
-    /// The shell has three more duties: it calls [`tick_cache`](Self::tick_cache) for that timer and for an [overfull
-    /// cache](Self::is_cache_overfull), passes on [webhooks and subscriptions](crate::engine::CacheInput), and
-    /// calls [`unload_all`](Self::unload_all) before it closes.
+    /// The shell has three extra duties. It calls [`tick_cache`](Self::tick_cache) when `TimerId::CacheTick`
+    /// fires or the [cache is overfull](Self::is_cache_overfull), forwards
+    /// [webhooks and subscriptions](crate::engine::CacheInput), and calls [`unload_all`](Self::unload_all)
+    /// before closing.
     ///
     /// # Errors
-    /// [`OpenError`] if the agent's own rows are refused, or cannot be read.
+    /// [`OpenError`] if the agent's own rows are invalid or cannot be read.
     pub fn open_lazy(
         local: Local,
         source: Box<dyn Source>,
@@ -78,19 +81,21 @@ pub(super) struct VerifiedRows {
     pub(super) watched: Watched,
     pub(super) conversation: Option<Conversation>,
     pub(super) completions: Completions,
-    /// The pages of the old records that had none. The caller stores them.
+    /// New checkpoint pages for the old records that did not have one yet. The caller must store them.
     pub(super) new_pages: Vec<RecordPageRow>,
     pub(super) pending: Vec<(OutboundRow, EncodedSignedMessage, HintedMessage, Purpose)>,
-    /// They are checked against the outbox, so the caller verifies them.
+    /// The rows of the open post notices, still unverified. The caller verifies them, because they must be
+    /// checked against the outbox.
     pub(super) notices: Vec<NoticeRow>,
     pub(super) cursor: Option<TransportCursorRow>,
 }
 
 impl VerifiedRows {
-    /// Reads and verifies a conversation's rows as [`Startup`] does, except for the records that have a page. `None` if the
-    /// store has no such entry.
+    /// Reads and verifies a conversation's rows as [`Startup`] does, but skips the records covered by a
+    /// checkpoint page. Returns `None` if the store has no such conversation.
     ///
-    /// The summary's counts of posts and records reveal lost rows. A store that lost a post no longer knows what it signed.
+    /// The post and record counts in the summary are used to detect lost rows, because a store that has lost
+    /// a post no longer knows what it has signed.
     pub(super) fn load(
         source: &dyn Source,
         id: ConversationId,
@@ -153,7 +158,8 @@ impl VerifiedRows {
     }
 }
 
-/// Passes a conversation's chain to `loading`, a page at a time. Returns the pages of the old records that it had to verify.
+/// Feeds a conversation's chain to `loading`, 64 records at a time, using stored checkpoint pages where
+/// possible. Returns new pages for the old records that had to be verified individually.
 fn load_chain(
     source: &dyn Source,
     loading: &mut Loading,

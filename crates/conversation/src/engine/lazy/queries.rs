@@ -1,4 +1,5 @@
-//! Answers the shell's questions about a lazy engine from the summary and usage rows, without loading a conversation.
+//! Serves the shell's queries to a lazy engine from the summary and usage rows, without loading any
+//! conversation.
 
 use super::cache::ConversationCache;
 use crate::binding::{ConversationTopic, PushKey};
@@ -9,21 +10,24 @@ use crate::store::{Key, Read, Table};
 use crate::values::ConversationId;
 
 impl Engine {
-    /// Whether the engine loads its conversations on demand. Its other queries then see only the loaded ones.
+    /// Returns whether the engine loads its conversations on demand. If so, its other queries see only the
+    /// loaded conversations.
     pub fn is_lazy(&self) -> bool {
         self.cache.is_some()
     }
 
-    /// Whether a conversation is due and not loaded yet.
+    /// Returns whether any conversation is due but not loaded yet. Strangers' conversations that are held
+    /// back by their share of the cache count only if `with_strangers` is set.
     pub fn has_due_work(&self, with_strangers: bool, now_ms: u64) -> bool {
         let cache = self.cache.as_ref();
         cache.is_some_and(|cache| cache.has_waiting(with_strangers, now_ms))
     }
 
-    /// The earliest time at which a conversation is due, or 0 during a deletion. Uncommitted changes do not count.
+    /// Returns the earliest time at which a conversation is due to be loaded, or 0 while a forgotten
+    /// conversation is being deleted. Uncommitted changes are ignored.
     ///
     /// # Errors
-    /// [`OpenError`] if the due queue is damaged or cannot be read.
+    /// [`OpenError`] if the due queue is corrupt or cannot be read.
     pub fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
         if self.is_deleting() {
             return Ok(Some(0));
@@ -33,20 +37,20 @@ impl Engine {
             .map_or(Ok(None), ConversationCache::first_due_ms)
     }
 
-    /// Reads an [index](crate::store::rows::Index) after a key. Returns about `rows_max` summaries, and the cursor for the
-    /// next page.
+    /// Reads one page of an [index](crate::store::rows::Index), starting after the key `after`. Returns about
+    /// `rows_max` conversation summaries, and the cursor for the next page.
     ///
     /// # Errors
-    /// [`OpenError`] if a summary is damaged or cannot be read.
+    /// [`OpenError`] if a summary is corrupt or cannot be read.
     pub fn summaries(&self, after: &Key, rows_max: u32) -> Result<(Vec<SummaryRow>, Option<Key>), OpenError> {
         let cache = self.cache.as_ref();
         cache.map_or(Ok(Default::default()), |cache| cache.page(after, rows_max))
     }
 
-    /// Reads from the store whether a party is known or blocked, its used bytes and its quota.
+    /// Reads a party's standing (stranger, known or blocked), used bytes and quota from the store.
     ///
     /// # Errors
-    /// [`OpenError`] if the usage row is damaged or cannot be read.
+    /// [`OpenError`] if the usage row is corrupt or cannot be read.
     pub fn stored_usage(&self, party: Party) -> Result<(Standing, u64, u64), OpenError> {
         let key = UsageRow::key_of(Some(party));
         let mut row = None;
@@ -61,7 +65,8 @@ impl Engine {
             .usage_from(&row.unwrap_or(UsageRow::of(Some(party)))))
     }
 
-    /// Reads from the store whether a conversation is forgotten. A lazy engine may have too many tombstones for its memory.
+    /// Returns whether the store has a tombstone that marks the conversation as forgotten. A lazy engine must
+    /// query the store, because it may have too many tombstones to keep in memory.
     pub(crate) fn has_stored_tombstone(&self, id: &ConversationId) -> Result<bool, OpenError> {
         let Some(cache) = &self.cache else {
             return Ok(false);
@@ -70,7 +75,7 @@ impl Engine {
         Ok(!cache.source().read(&[read])?.is_empty())
     }
 
-    /// The key of a push subscription to a conversation's topic.
+    /// Derives the key for a push subscription to a conversation's topic.
     pub fn push_key(&self, topic: &ConversationTopic) -> PushKey {
         PushKey::derive(&self.shared.local().key, topic)
     }

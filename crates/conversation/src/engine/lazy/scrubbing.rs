@@ -1,8 +1,10 @@
-//! Scrubs the store: verifies in the background the rows that a lazy engine does not read. Start at `Engine::scrub`.
+//! Scrubs the store: verifies, in the background, the rows that a lazy engine does not otherwise read. Start
+//! at `Engine::scrub`.
 //!
-//! Those are the conversations that are never due, and old records. A load skips each run of 64 old records that has a
-//! *page*, a checkpoint row with their hashes and ids. This file also writes the pages as a conversation grows. The host
-//! calls the scrub step by step with a cursor, so that no call takes long.
+//! These are old records, and the rows of conversations that are never due. A load skips each run of 64 old
+//! records that has a *page*, a checkpoint row with their hashes and ids. This file also writes those pages
+//! as a conversation grows. The host drives the scrub incrementally with a cursor, so that no single call
+//! takes long.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,11 +21,13 @@ use crate::store::transition::{DropPage, KeepPage};
 use crate::store::{Key, Read, Row, Source, Table, Transition};
 use crate::values::ConversationId;
 
-/// Where a scrub continues. The host stores it as text between two steps.
+/// The position at which a scrub (the background verification of the store) resumes. The host stores it as
+/// text between steps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScrubCursor {
     conversation_id: ConversationId,
-    /// The next page. The conversation's other rows come after its last one.
+    /// The number of the next checkpoint page to verify. The conversation's remaining rows are verified after
+    /// its last page.
     page: u32,
 }
 
@@ -46,11 +50,13 @@ impl FromStr for ScrubCursor {
 }
 
 impl Engine {
-    /// Verifies one page with its 64 records, or the other rows of one conversation. It loads and publishes nothing. `None`
-    /// begins a scrub. Returns the next cursor, or `None` after the last.
+    /// Runs one step of the background verification of the store: verifies either one checkpoint page and its
+    /// 64 records, or the remaining rows of one conversation. Nothing is loaded or published. Pass `None` to
+    /// start a scrub. Returns the next cursor, or `None` when the scrub is complete.
     ///
-    /// A damaged conversation is [quarantined](CacheEvent::Quarantined), and loses the page in question. So its next load
-    /// verifies those records: it fails if one of them is damaged, and otherwise makes the page again.
+    /// A corrupt conversation is [quarantined](CacheEvent::Quarantined), and the affected page is deleted.
+    /// Its next load then verifies that page's records, and either fails if one of them is corrupt or
+    /// rebuilds the page.
     pub fn scrub(
         &mut self,
         cursor: Option<ScrubCursor>,
@@ -83,7 +89,7 @@ impl Engine {
         let source = cache.source();
         let local = self.shared.local();
         let is_loaded = cache.get(&conversation_id).is_some();
-        // A loaded conversation may have records that are not committed yet.
+        // Use the committed summary, because a loaded conversation may have uncommitted records.
         let key = SummaryRow::key_of(conversation_id);
         let committed: Option<SummaryRow> = source
             .read(&[Read::Row(Table::Summaries, key.clone())])?
@@ -93,7 +99,8 @@ impl Engine {
             let membership = stored_membership(source, conversation_id, local);
             membership.and_then(|membership| read_page(source, &membership, number, local).map(drop))
         } else if is_loaded {
-            // Its load has verified these rows, and the latest ones may not be committed yet.
+            // These rows were verified when the conversation was loaded, and the latest ones may not be
+            // committed yet.
             Ok(())
         } else {
             VerifiedRows::load(source, conversation_id, Some(&summary), local).map(drop)
@@ -124,7 +131,8 @@ impl Engine {
         self.cursor_after(Some(conversation_id))
     }
 
-    /// The start of the conversation after this one, or of the first.
+    /// Returns a cursor at the start of the conversation after `id`, or of the first conversation if `id` is
+    /// `None`.
     fn cursor_after(&self, id: Option<ConversationId>) -> Result<Option<ScrubCursor>, OpenError> {
         let mut after = Some(id.map_or_else(SummaryRow::prefix, SummaryRow::key_of));
         while let (Some(key), Some(cache)) = (after, &self.cache) {
@@ -143,8 +151,8 @@ impl Engine {
         Ok(None)
     }
 
-    /// When this step completes a run of 64 records, writes the page of the run before it. Otherwise the next load would
-    /// have to verify every record that was added while the conversation was cached.
+    /// Writes the checkpoint page for the previous run of 64 records whenever this step completes a new run.
+    /// Otherwise the next load would have to verify every record added while the conversation was cached.
     pub(crate) fn store_pages(&self, builder: &mut StepBuilder<'_>) {
         let Some(cache) = &self.cache else {
             return;
@@ -163,7 +171,8 @@ impl Engine {
                 _ => None,
             });
         for (id, number) in filled.collect::<Vec<_>>() {
-            // A page that fails here is left to the next load. Its records may not be committed yet.
+            // If the page cannot be built, leave it to the next load, because its records may not be
+            // committed yet.
             if let Some(membership) = self.membership(&id)
                 && let Ok(Some(page)) = read_page(cache.source(), membership, number, self.shared.local())
             {
@@ -172,14 +181,15 @@ impl Engine {
         }
     }
 
-    /// Why the engine stops, when its key has signed a post that this conversation does not know. Retiring the key is final,
-    /// so the old records are verified first: a damaged page may have hidden the post.
+    /// Returns the fatal error to stop with after seeing a post that the local key signed but this
+    /// conversation does not contain. Retiring the key is irreversible, so the old records are verified
+    /// first, in case a corrupt checkpoint page has hidden the post.
     pub(crate) fn blame_unknown_post(&self, id: &ConversationId) -> Fatal {
         let (Some(cache), Some(conversation)) = (&self.cache, self.conversations.get(id)) else {
             return Fatal::KeyUsedElsewhere;
         };
         let verify = |number| -> Result<(), OpenError> {
-            // Without a page, the load has read the records themselves.
+            // Records without a page need no check, because the load read them directly.
             if let Some(page) = read_page(
                 cache.source(),
                 conversation.membership(),
@@ -224,7 +234,8 @@ fn stored_membership(
     )?)
 }
 
-/// Reads a page's records and verifies them. Returns the page, unless one of its deliveries is not acknowledged.
+/// Reads and verifies the records of one checkpoint page. Returns the page, or `None` if one of its records
+/// has an unacknowledged delivery.
 fn read_page(
     source: &dyn Source,
     membership: &Membership,

@@ -1,10 +1,11 @@
-//! Stores the levels of the leaky buckets that limit other agents. Start at `store_buckets`.
+//! Persists the levels of the leaky buckets that rate-limit other agents. Start at `store_buckets`.
 //!
-//! A program that *sleeps* closes when it is idle, and starts anew for each webhook. An attacker must not find every rate
-//! limit reset then. A *level* is the time that a bucket needs to drain. Each `Budget` is one rate limit, which can have a
-//! bucket for the total and one for each agent or conversation.
+//! An agent that *sleeps* closes when idle and restarts for each webhook, which must not reset its rate
+//! limits for an attacker. A *level* is the time that a bucket needs to drain. Each `Budget` is one rate
+//! limit, which can have a bucket for the total and one for each agent or conversation.
 //!
-//! All levels are in one small row. Only a large rise rewrites it, so an ordinary post writes nothing here.
+//! All levels share one small row. It is only rewritten after a large rise, so an ordinary post causes no
+//! write.
 
 use std::cmp::Reverse;
 
@@ -14,13 +15,14 @@ use crate::engine::io::limits::{STORED_BUCKETS_PER_BUDGET_MAX, UNSTORED_LEVEL_MS
 use crate::store::rows::{BucketsRow, StoredBucket};
 use crate::store::transition::KeepBuckets;
 
-/// The levels that were last stored.
+/// The levels of the rate limits' leaky buckets, as last persisted.
 #[derive(Debug, Default)]
 pub(crate) struct StoredBuckets(BucketsRow);
 
 impl StoredBuckets {
-    /// Compares the current levels with the stored ones. Returns a new row if a level is well above its stored one, or if
-    /// all buckets have drained. For each budget, the row has the total and the fullest buckets.
+    /// Compares the current bucket levels with the stored ones. Returns a new row to store if a level is well
+    /// above its stored value, or if all buckets have drained. For each budget, the row contains the total
+    /// and the fullest buckets.
     fn review(&mut self, mut buckets: Vec<StoredBucket>, now_ms: u64) -> Option<&BucketsRow> {
         buckets.retain(|bucket| bucket.level_ms > UNSTORED_LEVEL_MS_MAX);
         let is_total = |bucket: &StoredBucket| bucket.agent_id.is_none() && bucket.conversation_id.is_none();
@@ -43,7 +45,7 @@ impl StoredBuckets {
         Some(&self.0)
     }
 
-    /// The level that this bucket would have after a restart now.
+    /// Returns the level that `bucket` would be restored to if the engine restarted now.
     fn level_ms(&self, bucket: &StoredBucket, now_ms: u64) -> u64 {
         let key = |bucket: &StoredBucket| (bucket.budget, bucket.agent_id, bucket.conversation_id);
         let stored = self.0.buckets.iter().find(|stored| key(stored) == key(bucket));
@@ -56,7 +58,7 @@ impl StoredBuckets {
 }
 
 impl Engine {
-    /// Fills the buckets to their stored levels. Call this once, before any feed is read.
+    /// Restores the rate limits' buckets to their stored levels. Call this once, before any feed is read.
     pub(crate) fn restore_buckets(&mut self, row: BucketsRow) {
         for bucket in &row.buckets {
             self.shared.restore_bucket(bucket, row.counted_ms);
@@ -65,8 +67,8 @@ impl Engine {
         self.buckets = StoredBuckets(row);
     }
 
-    /// Stores the levels if they have changed enough. Only a program that sleeps needs this, because only there can an
-    /// attacker cause a restart.
+    /// Persists the rate limits' bucket levels if they have changed enough. Only an agent that sleeps between
+    /// webhooks needs this, because an attacker cannot make any other agent restart.
     pub(crate) fn store_buckets(&mut self, builder: &mut StepBuilder<'_>) {
         if !self.shared.local().sleeps() {
             return;

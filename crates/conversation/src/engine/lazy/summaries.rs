@@ -1,8 +1,8 @@
-//! Writes each conversation's summary row through to the store. Start at `store_summaries`.
+//! Keeps each conversation's summary row up to date in the store. Start at `store_summaries`.
 //!
-//! A summary has all that the engine must know about a conversation that is not loaded: its address, its topic, its charges
-//! against the quotas, and when it is due. It is written in the same commit as the change that it describes, so a crash
-//! cannot leave it stale.
+//! A summary holds everything that the engine needs to know about an unloaded conversation: its address, its
+//! topic, its charges against the quotas, and when it is due. It is written in the same commit as the change
+//! that it describes, so a crash cannot leave it stale.
 
 use conclave_crypto::base64url;
 
@@ -15,14 +15,15 @@ use crate::store::rows::{Party, ReadTo, SummaryRow};
 use crate::values::ConversationId;
 
 impl Engine {
-    /// Stores a new summary for each conversation that this step has changed, and tells its cache entry about the activity.
+    /// Stores a new summary for each conversation that this step has changed, and records the activity in its
+    /// cache entry.
     pub(crate) fn store_summaries(&mut self, builder: &mut StepBuilder<'_>) {
         let Some(cache) = &mut self.cache else {
             return;
         };
         let mut ids = Vec::new();
         for transition in &builder.step.transitions {
-            // A timer may have queued a message since the eviction was planned. That cancels the eviction.
+            // If a timer has queued a message since the eviction was planned, cancel the eviction.
             if let Transition::Enqueue(enqueue) = transition
                 && let Some(entry) = cache.get_mut(&enqueue.outbound.conversation_id)
             {

@@ -1,10 +1,11 @@
 //! Runs the conversation cache's periodic work. Start at `Engine::tick_cache`.
 //!
-//! A *tick* has two halves. When its timer fires, the engine plans evictions, and loads the conversations that the previous
-//! tick chose. At the end of that batch of inputs, `end_tick` carries out the evictions, and chooses due conversations for
-//! the free slots. An input in between can still cancel an eviction.
+//! A *tick* has two halves. When its timer fires, the engine plans evictions and loads the conversations that
+//! the previous tick chose. At the end of that batch of inputs, `end_tick` carries out the evictions and
+//! chooses due conversations for the free slots. An input in between can still cancel an eviction.
 //!
-//! A *batch* is the inputs that share one commit. The *shell* is the engine's caller, which does the I/O.
+//! A *batch* is a group of inputs that share one commit. The *shell* is the engine's caller, which performs
+//! the I/O.
 
 use super::cache::{ConversationCache, ConversationFacts, Pressure};
 use crate::engine::Engine;
@@ -13,8 +14,8 @@ use crate::engine::run::Touched;
 use crate::engine::topics::{Verdict, Watched};
 
 impl Engine {
-    /// Handles [`TimerId::CacheTick`](crate::engine::TimerId::CacheTick): loads the conversations that were chosen, and
-    /// decides which are evicted at the end of the batch.
+    /// Handles [`TimerId::CacheTick`](crate::engine::TimerId::CacheTick): loads the conversations chosen by
+    /// the previous tick, and decides which ones to evict at the end of the batch.
     pub fn tick_cache(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
         self.step(Touched::None, context, |engine, builder| {
             engine.clear_stable_tries(builder);
@@ -30,16 +31,16 @@ impl Engine {
         })
     }
 
-    /// Whether the loaded conversations have too many notices. The shell then ends its batch, and calls
-    /// [`tick_cache`](Self::tick_cache) without waiting for the timer.
+    /// Returns whether the loaded conversations hold too many open post notices. If so, the shell should end
+    /// its batch and call [`tick_cache`](Self::tick_cache) without waiting for the timer.
     pub fn is_cache_overfull(&self) -> bool {
         self.cache
             .as_ref()
             .is_some_and(|cache| !cache.overflow().is_empty())
     }
 
-    /// Stops reading, and evicts every conversation at the end of the batch. When that is committed,
-    /// [`first_due_ms`](Self::first_due_ms) says when to open the engine again.
+    /// Stops reading all feeds, and evicts every conversation at the end of the batch. Once that batch is
+    /// committed, [`first_due_ms`](Self::first_due_ms) returns when to reopen the engine.
     pub fn unload_all(&mut self, shell: &dyn ShellState, context: Context<'_>) -> Step {
         self.step(Touched::None, context, |engine, builder| {
             let Some(cache) = &mut engine.cache else {
@@ -53,19 +54,22 @@ impl Engine {
         })
     }
 
-    /// Whether [`unload_all`](Self::unload_all) was called, so that no feed may be opened any more.
+    /// Returns whether [`unload_all`](Self::unload_all) has been called, after which no more feeds may be
+    /// opened.
     pub(crate) fn is_closing(&self) -> bool {
         self.cache.as_ref().is_some_and(ConversationCache::is_closing)
     }
 
-    /// Carries out the planned evictions, and gives the free slots to due conversations. Runs at the end of every batch.
+    /// Carries out the planned evictions, and assigns the free cache slots to due conversations. Runs at the
+    /// end of every batch.
     pub(crate) fn end_tick(&mut self, builder: &mut StepBuilder<'_>) {
         self.unload_evicted(builder);
         let ended = self.cache.as_mut().map(|cache| cache.end_batch(builder));
         self.stop_on_error(ended.transpose());
     }
 
-    /// Clears the crash-loop counter (`tries`) of each conversation that has been loaded for a while without a crash.
+    /// Clears the crash-loop counter (`tries`) of each conversation that has been loaded for a while without
+    /// a crash.
     fn clear_stable_tries(&mut self, builder: &mut StepBuilder<'_>) {
         for id in self
             .cache
@@ -102,7 +106,8 @@ impl Engine {
         self.cache = Some(cache);
     }
 
-    /// Collects from the engine's parts and the shell what the eviction policy must know about a conversation.
+    /// Collects the state that the eviction policy needs for a conversation, from the engine's parts and from
+    /// the shell.
     fn facts(&self, watched: &Watched, shell: &dyn ShellState) -> ConversationFacts {
         let id = watched.id();
         let feed = Feed::Conversation(watched.id());

@@ -1,4 +1,5 @@
-//! One conversation's open notices, in the order in which this store met them. Start at `List::dependency`.
+//! One conversation's open post notices, in the order in which this store first saw them. Start at
+//! `List::dependency`.
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
@@ -11,21 +12,22 @@ use crate::engine::protocol::{Conversation, Dependency, Shared};
 use crate::store::transition::{CloseNotice, KeepNotice};
 use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
 
-/// A post that is announced and not certified. **Nothing may act on it**: it can still change, or never be certified.
+/// A post that is announced but not yet certified. **Do not act on it**: it can still change, and may never
+/// be certified.
 #[derive(Clone, Copy, Debug)]
 pub struct OpenPost<'a> {
-    /// The post, of the local agent or of another member.
+    /// The post, written by the local agent or by another member.
     pub intent: &'a PostIntent,
-    /// Whether the Router has stored its notice.
+    /// Whether the Router has stored the post's notice.
     pub is_sent: bool,
 }
 
-/// How a locked or certified post compares with its notice.
+/// The result of comparing a locked or certified post with its earlier post notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
-    /// The post has the notice's content, or no notice.
+    /// The post matches its notice, or had no notice.
     Agrees,
-    /// The author announced another content.
+    /// The author announced different content.
     Differs,
 }
 
@@ -33,7 +35,7 @@ pub(crate) enum Verdict {
 pub(super) struct List {
     id: ConversationId,
     notices: Vec<Notice>,
-    /// The estimated stored bytes of each other member's notices.
+    /// The estimated stored bytes of the received notices, by author.
     bytes: LiteMap<AgentId, u64>,
 }
 
@@ -87,10 +89,11 @@ impl List {
         })
     }
 
-    /// The order rule: the first local post that was written after another member's open post was seen. Otherwise a
-    /// "yes" could be certified before the question that it answers.
+    /// Applies the ordering rule: returns the first local post that was written after another member's still
+    /// uncertified post was seen, and so must wait for it. Otherwise a "yes" could be certified before the
+    /// question that it answers.
     ///
-    /// A post waits only for posts that existed before it, so nobody waits in a circle.
+    /// A post only waits for posts that existed before it, so the rule cannot deadlock.
     pub(super) fn dependency(&self) -> Option<Dependency> {
         let mut notices = self.notices.iter();
         let earlier = notices.find(|notice| notice.delays_later_posts())?;
@@ -101,12 +104,13 @@ impl List {
         })
     }
 
-    /// Appends a notice that is stored already.
+    /// Appends a notice that is already in the store.
     pub(super) fn push(&mut self, notice: Notice) {
         self.insert(self.notices.len(), notice);
     }
 
-    /// Appends and stores the notice that `make` builds from its number and the post.
+    /// Builds a notice by calling `make` with the next sequence number and `post`, then stores and appends
+    /// it.
     pub(super) fn add(
         &mut self,
         make: fn(u64, &PostIntent) -> Notice,
@@ -133,7 +137,7 @@ impl List {
         notice
     }
 
-    /// Gives a notice the content of its locked post.
+    /// Replaces a received notice's content with that of the locked post, if the two differ.
     pub(super) fn correct(&mut self, locked: &PostIntent, builder: &mut StepBuilder<'_>) -> Verdict {
         let differs = |index: &usize| {
             self.notices[*index]
@@ -152,10 +156,12 @@ impl List {
         Verdict::Differs
     }
 
-    /// Deletes the notice of a post that was certified with this `hash`.
+    /// Deletes the notice of a post that was certified with this `hash`, and returns whether the post matched
+    /// it.
     ///
-    /// If that was not its author's first notice, the author's other notices delay nobody any more. Otherwise a liar could
-    /// announce a post that it never proposes, and post on while the others are mute.
+    /// If the post was not its author's oldest open notice, the author's remaining notices no longer hold
+    /// back local posts. Otherwise a dishonest member could announce a post that it never proposes, and keep
+    /// posting while the other members are blocked.
     pub(super) fn close(
         &mut self,
         author: AgentId,
@@ -192,7 +198,7 @@ impl List {
         }
     }
 
-    /// Makes every local notice due that is not in the outbox.
+    /// Schedules every local notice that has left the outbox to be sent again.
     pub(super) fn send_again(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         for notice in &mut self.notices {
             let has_left = match notice.state {
@@ -207,7 +213,8 @@ impl List {
         }
     }
 
-    /// Puts due notices into the outbox, oldest first. Returns whether some must wait for room there.
+    /// Adds unsent local notices to the outbox, oldest first. Returns whether any are still waiting because
+    /// of `QUEUED_NOTICES_MAX`.
     pub(super) fn queue(
         &mut self,
         conversation: &Conversation,
@@ -224,7 +231,7 @@ impl List {
         due.next().is_some()
     }
 
-    /// Reports the notices that have left the outbox.
+    /// Marks the queued notices that have left the outbox as sent, and reports `Stage::Sent` for their posts.
     pub(super) fn on_receipt(&mut self, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         for notice in &mut self.notices {
             if matches!(notice.state, State::Queued(number) if !outbox.has(&self.id, number)) {

@@ -1,13 +1,13 @@
-//! Keeps the open notices: the posts of all members that were announced and are not certified (decision 0060). Start at
-//! `Notices`.
+//! Tracks the open post notices: the posts, by any member, that have been announced but not yet certified
+//! (decision 0060). Start at `Notices`.
 //!
-//! Reading a post needs only its author's signature, so every post first leaves as a *notice*. A notice is never a
-//! delivery, history or evidence, and it never decides what is locked or signed. The protocol learns one thing from this
-//! part: which local post must wait for another member's earlier one.
+//! Reading a post requires only its author's signature, so every post is first sent as a *notice*. A notice
+//! is never a delivery, history or evidence, and it never determines what is locked or signed. The protocol
+//! learns only one thing from this part: which local post must wait for another member's earlier post.
 //!
 //! | file | purpose |
 //! | - | - |
-//! | `list` | one conversation's notices in order, and the order rule |
+//! | `list` | one conversation's notices in order, and the ordering rule |
 //! | `notice` | one notice and its row |
 
 mod list;
@@ -29,17 +29,17 @@ pub use self::list::OpenPost;
 pub(crate) use self::list::Verdict;
 pub(crate) use self::notice::notice_bytes;
 
-/// The open notices of all conversations.
+/// The open post notices (posts that are announced but not yet certified) of all conversations.
 #[derive(Debug, Default)]
 pub(crate) struct Notices {
-    /// No list is empty.
+    /// The open notices of each conversation. Empty lists are removed.
     lists: LiteMap<ConversationId, List>,
-    /// The conversations that may have local notices to queue.
+    /// The conversations that may have local post notices waiting to be added to the outbox.
     due: Vec<ConversationId>,
 }
 
 impl Notices {
-    /// Verifies the stored rows, which are in key order.
+    /// Verifies and loads the stored post notices. `rows` must be in key order.
     pub(crate) fn load(
         rows: Vec<NoticeRow>,
         conversations: &Conversations,
@@ -71,13 +71,13 @@ impl Notices {
         }
     }
 
-    /// Forgets a conversation that is unloaded.
+    /// Drops the in-memory notices of a conversation that is being unloaded.
     pub(crate) fn remove(&mut self, id: &ConversationId) {
         self.lists.remove(id);
         self.due.retain(|due| due != id);
     }
 
-    /// Whether a post has an open notice.
+    /// Returns whether a post has an open notice, meaning that it is announced but not yet certified.
     pub(crate) fn is_open(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
         self.lists.get(id).is_some_and(|list| list.has(author, post_id))
     }
@@ -87,22 +87,23 @@ impl Notices {
         self.lists.get(id).map_or(0, |list| list.count(author))
     }
 
-    /// Each conversation and other member, with the estimated stored bytes of that member's notices.
+    /// Returns the estimated stored bytes of open post notices for each conversation and remote author.
     pub(crate) fn charges(&self) -> impl Iterator<Item = (&ConversationId, AgentId, u64)> {
         let lists = self.lists.iter();
         lists.flat_map(|(id, list)| list.charges().map(move |(author, bytes)| (id, author, bytes)))
     }
 
-    /// A conversation's posts that have a notice, in the order in which this store met them.
+    /// Returns a conversation's announced but uncertified posts, in the order in which this store first saw
+    /// them.
     pub(crate) fn posts<'a>(&'a self, conversation: &'a Conversation) -> impl Iterator<Item = OpenPost<'a>> {
         let list = self.lists.get(conversation.membership().conversation_id());
         list.into_iter().flat_map(|list| list.posts(conversation))
     }
 
-    /// The first local post that must wait, if there is one.
+    /// Returns the first local post that must wait for another member's earlier announced post, if any.
     ///
-    /// Only conversations in which every post needs every member wait. A larger group can go on without an absent
-    /// author, whose notice would stop it.
+    /// This only applies to conversations whose quorum includes every member. A larger group can continue
+    /// without an absent author, whose notice would otherwise block it.
     pub(crate) fn dependency(&self, conversation: &Conversation) -> Option<Dependency> {
         let membership = conversation.membership();
         let needs_everybody = membership.needs_everybody();
@@ -123,7 +124,7 @@ impl Notices {
             .add(Notice::received, post, builder);
     }
 
-    /// Replaces the notice of a newly locked post, if it has another content.
+    /// Compares a newly locked post with its notice, and replaces the notice if the content differs.
     pub(crate) fn on_locked(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Verdict {
         let list = self.lists.get_mut(&post.conversation_id);
         list.map_or(Verdict::Agrees, |list| list.correct(post, builder))
@@ -148,7 +149,8 @@ impl Notices {
         verdict
     }
 
-    /// Makes a conversation's local notices due again, because the members may never get the earlier ones.
+    /// Schedules a conversation's local post notices to be resent, because the members may never receive the
+    /// earlier copies.
     pub(crate) fn on_lost(&mut self, id: ConversationId, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         if let Some(list) = self.lists.get_mut(&id) {
             list.send_again(outbox, builder);
@@ -156,14 +158,14 @@ impl Notices {
         }
     }
 
-    /// Reports the local posts whose notices the Router has just stored.
+    /// Reports `Stage::Sent` for the local posts whose notices the Router has just stored.
     pub(crate) fn on_receipt(&mut self, id: &ConversationId, outbox: &Outbox, builder: &mut StepBuilder<'_>) {
         if let Some(list) = self.lists.get_mut(id) {
             list.on_receipt(outbox, builder);
         }
     }
 
-    /// Puts the due notices into the outbox, behind the proposals that the batch has made.
+    /// Adds the unsent local post notices to the outbox, after the proposals made in the current batch.
     pub(crate) fn queue(
         &mut self,
         conversations: &Conversations,
@@ -179,7 +181,7 @@ impl Notices {
         });
     }
 
-    /// Whether a local notice may have to be queued.
+    /// Returns whether the conversation may have a local post notice waiting to be added to the outbox.
     pub(crate) fn is_due(&self, id: &ConversationId) -> bool {
         self.due.contains(id)
     }

@@ -1,4 +1,4 @@
-//! One open notice, and its row.
+//! A single open post notice, and its stored row.
 
 use conclave_crypto::AgentId;
 
@@ -10,29 +10,31 @@ use crate::store::rows::NoticeRow;
 use crate::values::{ClosedValue, ConversationId, PostId, PostIntent};
 use crate::verification::verify_intent;
 
-/// Estimates the stored bytes of a received notice. Its row has the post as escaped text.
+/// Estimates the stored size of a received post notice. The content counts twice, because the row holds the
+/// post as escaped text.
 pub(crate) fn notice_bytes(post: &PostIntent) -> u64 {
     1_000 + 2 * post.content.as_str().len() as u64
 }
 
-/// Whose notice it is, and how far it has come.
+/// Whether a post notice is local or received and, if local, how far sending it has progressed.
 #[derive(Debug)]
 pub(super) enum State {
-    /// A local notice that must be put into the outbox.
+    /// A local notice that has yet to be added to the outbox.
     Due,
-    /// A local notice that is in the outbox under this number.
+    /// A local notice that is in the outbox with this sequence number.
     Queued(u64),
     /// A local notice that the Router has stored.
     Sent,
     /// Another member's notice.
     Received {
         post: Box<PostIntent>,
-        /// Whether no local post waits for this one; see `List::close`.
+        /// Whether this notice no longer holds back local posts, because its author had a later post
+        /// certified first. See `List::close`.
         is_passed_over: bool,
     },
 }
 
-/// An open notice.
+/// An open post notice: the announcement of a post that is not yet certified.
 #[derive(Debug)]
 pub(super) struct Notice {
     pub(super) sequence: u64,
@@ -61,7 +63,8 @@ impl Notice {
         }
     }
 
-    /// Checks a stored row against its conversation. The outbox must be loaded.
+    /// Loads a notice from its stored row, and checks it against its conversation. The outbox must already be
+    /// loaded.
     pub(super) fn load(
         row: &NoticeRow,
         conversation: &Conversation,
@@ -113,12 +116,12 @@ impl Notice {
         matches!(self.state, State::Due)
     }
 
-    /// Whether the local posts behind this notice wait for it.
+    /// Returns whether local posts written after this notice must wait for its post to be certified.
     pub(super) fn delays_later_posts(&self) -> bool {
         matches!(self.state, State::Received { is_passed_over, .. } if !is_passed_over)
     }
 
-    /// Another member's post; `None` for a local notice.
+    /// Returns the announced post if the notice came from another member, or `None` for a local notice.
     pub(super) fn received_post(&self) -> Option<&PostIntent> {
         match &self.state {
             State::Received { post, .. } => Some(post),
@@ -126,7 +129,7 @@ impl Notice {
         }
     }
 
-    /// The row to store. A sent notice keeps the row that it had while it was queued.
+    /// Returns the row to store for this notice. The row is not rewritten when a queued notice is sent.
     pub(super) fn row(&self, conversation_id: ConversationId) -> NoticeRow {
         NoticeRow {
             conversation_id,

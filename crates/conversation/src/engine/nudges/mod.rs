@@ -1,8 +1,9 @@
-//! Decides which publishes get a *nudge*, an envelope that wakes sleeping programs (decision 0060). Start at
-//! `Nudges::is_needed`.
+//! Decides which publishes include a *nudge*, an empty envelope that wakes sleeping agents (decision 0060).
+//! Start at `Nudges::is_needed`.
 //!
-//! A notice wakes everybody once. But a person may sign days later, and a program must then wake again to vote. A program
-//! that wakes sends its unfinished messages again. If those had nudges, two programs would wake each other for ever.
+//! A post notice wakes every member once. But a person may sign days later, and a sleeping agent must then
+//! wake again to vote. An agent that wakes resends its unfinished messages, and if those carried nudges, two
+//! agents would keep waking each other forever.
 
 use litemap::LiteMap;
 
@@ -11,16 +12,18 @@ use crate::engine::io::timing::AWAKE_MS;
 use crate::engine::outbox::Outbox;
 use crate::values::ConversationId;
 
-/// What is known about one topic.
+/// The state that determines whether a publish on one conversation's topic needs a nudge.
 #[derive(Clone, Copy, Debug)]
 struct Topic {
-    /// When the Router last stored an envelope that woke the programs, on the context's clock.
+    /// When the Router last stored an envelope that woke the sleeping agents, on the context's clock.
     woken_ms: Option<u64>,
-    /// The latest new message has a lower number in the outbox than this.
+    /// An exclusive upper bound on the outbox sequence number of the latest new message (one that is not a
+    /// resend).
     new_below: u64,
-    /// The nudges without a new message, since the latest new one.
+    /// The number of nudges sent with mere resends since the latest new message.
     repeats: u32,
-    /// When the current bundle was cut, if it has a new message and got no nudge because the programs were awake.
+    /// When the current bundle was assembled, if it contains a new message but was sent without a nudge
+    /// because the sleeping agents were assumed to be awake.
     spared_ms: Option<u64>,
 }
 
@@ -31,12 +34,14 @@ impl Topic {
     }
 }
 
-/// The state of all stored conversations' topics. It is not stored: a restart costs at most a needless nudge.
+/// Tracks, for each stored conversation, whether its sleeping agents need a nudge to wake them. This state is
+/// not persisted, because a restart costs at most one unnecessary nudge.
 #[derive(Debug)]
 pub(crate) struct Nudges {
-    /// Whether the local agent is itself a program that nudges wake.
+    /// Whether the local agent itself sleeps and is woken by nudges.
     sleeps: bool,
-    /// The messages that were in the outbox at the start have lower numbers. They count as new.
+    /// The outbox's next sequence number at startup. Messages below it were restored from the store, and
+    /// count as new.
     restored_below: u64,
     topics: LiteMap<ConversationId, Topic>,
 }
@@ -50,7 +55,8 @@ impl Nudges {
         }
     }
 
-    /// Notes an envelope after which the programs are awake. A time in the far future shows a wrong clock, and is ignored.
+    /// Records that an envelope stored at `stored_ms` has woken the conversation's sleeping agents. A time
+    /// far in the future indicates a wrong clock, and is ignored.
     pub(crate) fn on_woken(&mut self, id: ConversationId, stored_ms: u64, now_ms: u64) {
         if stored_ms.abs_diff(now_ms) < AWAKE_MS {
             let topic = self.topic(id);
@@ -58,13 +64,14 @@ impl Nudges {
         }
     }
 
-    /// Notes that the outbox has a proposal, signature or vote that the local agent made for the first time.
+    /// Records that the outbox contains a new proposal, signature or vote from the local agent, as opposed to
+    /// a resend.
     pub(crate) fn on_new_message(&mut self, id: ConversationId, outbox: &Outbox) {
         let topic = self.topic(id);
         (topic.new_below, topic.repeats) = (outbox.next_sequence(), 0);
     }
 
-    /// Decides whether a conversation's next bundle gets a nudge.
+    /// Decides whether a conversation's next bundle of messages includes a nudge to wake sleeping agents.
     pub(crate) fn is_needed(&mut self, id: ConversationId, outbox: &Outbox, now_ms: u64) -> bool {
         let sleeps = self.sleeps;
         let topic = self.topic(id);
@@ -78,7 +85,8 @@ impl Nudges {
             return false;
         }
         if !has_new_message {
-            // A woken program's catch-up request restarts our retries, so these nudges need a bound too.
+            // A woken agent's catch-up request restarts our retries, so nudges for resends need their own
+            // limit.
             if sleeps || topic.repeats >= NUDGED_REPEATS_MAX {
                 return false;
             }
@@ -88,8 +96,9 @@ impl Nudges {
         true
     }
 
-    /// Decides whether a nudge must follow a bundle that the Router has just stored. It must if the bundle counted on the
-    /// programs being awake, and then took so long that they may have left.
+    /// Decides whether to send a nudge after a bundle that the Router has just stored. One is needed if the
+    /// bundle omitted its nudge because the agents were awake, but took so long that they may have gone back
+    /// to sleep.
     pub(crate) fn is_overdue(&mut self, id: ConversationId, now_ms: u64) -> bool {
         let topic = self.topic(id);
         let is_late = topic
@@ -103,7 +112,7 @@ impl Nudges {
         true
     }
 
-    /// Forgets a conversation that is unloaded.
+    /// Drops the nudge state of a conversation that is being unloaded.
     pub(crate) fn remove(&mut self, id: &ConversationId) {
         self.topics.remove(id);
     }

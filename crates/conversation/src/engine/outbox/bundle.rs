@@ -1,24 +1,29 @@
-//! Chooses the messages of one conversation that leave in one atomic publish (decision 0032). Start at `Bundle::cut`.
+//! Chooses which of a conversation's messages are sent together in one atomic publish, called a bundle
+//! (decision 0032). Start at `Bundle::cut`.
 
 use super::message::{Message, Purpose};
 use crate::binding::{Epoch, HintedMessage, Publication, PushKey, TopicKeys};
 use crate::engine::io::RouterKind;
 use crate::engine::io::limits::BUNDLE_BYTES_MAX;
 
-/// The first messages of a queue, ready to publish. Every attempt sends the same bytes.
+/// A batch of messages from the front of a queue, ready to be published atomically. Every attempt sends the
+/// same bytes.
 #[derive(Clone, Debug)]
 pub(crate) struct Bundle {
-    /// Invitations and topic signatures, then the messages: usually in one envelope.
+    /// The envelopes to publish: any invitations and topic signatures, then the messages, which usually share
+    /// one envelope.
     envelopes: Vec<Publication>,
-    /// For each message, the index of its envelope.
+    /// For each message, the index of the envelope that carries it.
     carriers: Vec<usize>,
-    /// Whether one envelope of messages on the topic proves that all are stored. It does not if an earlier publish had only some of
-    /// them, as can happen before a crash.
+    /// Whether reading one of the message envelopes back from the topic proves that the whole bundle was
+    /// stored. It does not if an earlier publish, such as one before a crash, may have contained only some of
+    /// the messages.
     is_proved_by_echo: bool,
 }
 
 impl Bundle {
-    /// Takes the longest front part of `ready` that may share a publish with `envelopes`. The first message always goes.
+    /// Builds a bundle from `envelopes` and the longest prefix of `ready` that can share a publish with them.
+    /// The first message is always included.
     pub(super) fn cut(
         mut envelopes: Vec<Publication>,
         ready: &[&Message],
@@ -32,7 +37,7 @@ impl Bundle {
             bytes += next.hinted().published_bytes_max();
             router == RouterKind::Backend
                 && next.may_follow(first)
-                // A publish has one mode for all its messages.
+                // The send mode (`initial` or `retry`) applies to every message in a publish.
                 && next.is_attempted() == first.is_attempted()
                 && bytes <= BUNDLE_BYTES_MAX
         };
@@ -54,12 +59,12 @@ impl Bundle {
         })
     }
 
-    /// All envelopes, in the order of the publish.
+    /// Returns all of the bundle's envelopes, in publish order.
     pub(crate) fn envelopes(&self) -> &[Publication] {
         &self.envelopes
     }
 
-    /// Whether the bundle was cut for the topic of `keys`.
+    /// Returns whether the bundle was built for the topic that `keys` belong to.
     pub(super) fn is_for(&self, keys: &TopicKeys) -> bool {
         let last = self.envelopes.last();
         last.is_some_and(|last| last.topic == keys.topic().as_bytes())
@@ -69,7 +74,7 @@ impl Bundle {
         bytes_of(&self.envelopes)
     }
 
-    /// For each message, the index of its envelope.
+    /// Returns, for each message, the index of the envelope that carries it.
     pub(crate) fn carriers(&self) -> &[usize] {
         &self.carriers
     }
@@ -78,8 +83,8 @@ impl Bundle {
         &self.envelopes[self.carriers[0]..]
     }
 
-    /// Whether a delivered envelope proves that the Router stored the bundle. A topic signature proves nothing, because
-    /// other members publish it too.
+    /// Returns whether an envelope read from the topic proves that the Router stored this bundle. A topic
+    /// signature proves nothing, because other members publish it too.
     pub(super) fn is_proved_by(&self, data: &[u8]) -> bool {
         self.is_proved_by_echo && self.message_envelopes().iter().any(|own| own.data == data)
     }

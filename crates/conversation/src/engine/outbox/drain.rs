@@ -1,9 +1,10 @@
 //! Sends one conversation's bundles and retries them (the five steps of a send in "Direct packets and Router
 //! envelopes"). Start at `outcome`.
 //!
-//! A drain is a series of at most [`SEND_ATTEMPTS_MAX`] attempts to send one bundle. An unknown outcome or a lost
-//! retry identity uses up an attempt. A conflict on an `initial` does not, because the following `retry` resolves it.
-//! If the attempts run out, the messages stay pending and the next drain begins with `retry`.
+//! A *drain* is a series of at most [`SEND_ATTEMPTS_MAX`] attempts to send one bundle. An unknown outcome or
+//! a lost retry identity uses up an attempt. A conflict in `initial` mode does not, because the `retry` that
+//! follows resolves it. If the attempts run out, the messages stay pending and the next drain starts in
+//! `retry` mode.
 
 use std::collections::VecDeque;
 
@@ -19,7 +20,7 @@ use crate::engine::io::{
 use crate::store::transition::{BeginOutbound, CompleteOutbound};
 use crate::values::ConversationId;
 
-/// An attempt that waits for its outcome.
+/// A send attempt that is in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Flight {
     pub(super) attempt: AttemptId,
@@ -33,23 +34,23 @@ enum Drain {
     /// The queue is empty or ready to send.
     #[default]
     Idle,
-    /// The only message waits for a second one, or for its timer.
+    /// The queue's only message is delayed until a second one can be batched with it or the timer fires.
     Gathering,
     InFlight(Flight),
-    /// The next attempt of this drain is ready, in this mode.
+    /// The bundle is ready to be sent again, in this mode.
     Again(SendMode),
-    /// The next attempt of this drain waits for its timer.
+    /// The queue is pausing between two attempts to send the same bundle.
     Spacing,
-    /// The next drain waits for its timer.
+    /// The attempts ran out, and the queue is backing off before it starts a new series.
     Waiting,
 }
 
-/// The state of a drain after a send outcome.
+/// The state of a drain (a series of attempts to send one bundle) after a send outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Drained {
     /// The Router stored the bundle.
     Stored,
-    /// Another attempt follows.
+    /// The bundle is not confirmed yet, and another attempt will follow.
     GoesOn,
     /// The drain ran out of attempts: the Router is unreachable for now.
     RanOut,
@@ -60,14 +61,14 @@ pub(crate) enum Drained {
 pub(super) struct Queue {
     conversation_id: ConversationId,
     pending: VecDeque<Message>,
-    /// The front of `pending`, from its first attempt on.
+    /// The bundle built from the front of `pending`, kept from its first send attempt onwards.
     bundle: Option<Bundle>,
     drain: Drain,
-    /// Used attempts of this drain, the current one included.
+    /// The number of attempts used in the current drain, including the one in progress.
     attempts: u32,
-    /// Drains in a row that ran out of attempts.
+    /// The number of consecutive drains that ran out of attempts, which determines the backoff.
     failures: u32,
-    /// The first attempt since the Router last confirmed a bundle of this queue.
+    /// The time of the first send attempt since the Router last confirmed a bundle from this queue.
     unconfirmed_since_ms: Option<u64>,
 }
 
@@ -103,7 +104,7 @@ impl Queue {
         self.pending.push_back(message);
     }
 
-    /// Ends the drain and removes all messages.
+    /// Stops sending, and removes and returns all pending messages.
     pub(super) fn take_all(&mut self, builder: &mut StepBuilder<'_>) -> VecDeque<Message> {
         self.reset(builder);
         self.unconfirmed_since_ms = None;
@@ -114,7 +115,8 @@ impl Queue {
         self.bundle.as_ref()
     }
 
-    /// Sets the bundle to send, and expects its echoes.
+    /// Sets the bundle to send, and registers its messages in `echoes` so that they are recognised when read
+    /// back.
     pub(super) fn set_bundle(&mut self, bundle: Bundle, echoes: &mut Echoes) -> &Bundle {
         for message in self.pending.iter_mut().take(bundle.carriers().len()) {
             if let Some(echo) = message.take_echo() {
@@ -124,12 +126,12 @@ impl Queue {
         self.bundle.insert(bundle)
     }
 
-    /// The number of messages in the bundle.
+    /// Returns the number of messages in the current bundle, or 0 if there is none.
     pub(super) fn bundled(&self) -> usize {
         self.bundle.as_ref().map_or(0, |bundle| bundle.carriers().len())
     }
 
-    /// Whether the queue waits for neither an outcome nor a timer.
+    /// Returns whether the queue has messages to send and is not waiting for an outcome or a timer.
     pub(super) fn is_ready(&self) -> bool {
         match self.drain {
             Drain::Idle | Drain::Again(_) => !self.pending.is_empty(),
@@ -138,7 +140,8 @@ impl Queue {
         }
     }
 
-    /// Lets a new queue's message wait for the next, for at most [`GATHER_MS`].
+    /// Delays the first message of a new queue by up to [`GATHER_MS`], so that it can share a publish with
+    /// the next one.
     pub(super) fn gather(&mut self, builder: &mut StepBuilder<'_>) {
         self.wait(Drain::Gathering, GATHER_MS, builder);
     }
@@ -148,7 +151,7 @@ impl Queue {
         builder.set_timer(TimerId::Drain(self.conversation_id), builder.now_ms + delay_ms);
     }
 
-    /// Handles the drain timer.
+    /// Handles the drain timer, which ends a batching or retry delay.
     pub(super) fn timer(&mut self) {
         match self.drain {
             Drain::Spacing => self.drain = Drain::Again(SendMode::Retry),
@@ -157,7 +160,7 @@ impl Queue {
         }
     }
 
-    /// Cancels any delay.
+    /// Cancels any batching or retry delay.
     pub(super) fn wake(&mut self, builder: &mut StepBuilder<'_>) {
         if matches!(self.drain, Drain::Gathering | Drain::Spacing | Drain::Waiting) {
             self.drain = Drain::Idle;
@@ -165,13 +168,14 @@ impl Queue {
         }
     }
 
-    /// Ends the drain and forgets the bundle. Its messages stay pending.
+    /// Stops sending the current bundle and discards it. Its messages stay pending.
     fn reset(&mut self, builder: &mut StepBuilder<'_>) {
         self.wake(builder);
         (self.drain, self.bundle) = (Drain::Idle, None);
     }
 
-    /// Transmits the bundle. A drain begins with `initial` the first time, then with `retry`.
+    /// Transmits the current bundle. The first drain starts in `initial` mode, and later drains in `retry`
+    /// mode.
     pub(super) fn attempt(
         &mut self,
         attempt: AttemptId,
@@ -214,7 +218,8 @@ impl Queue {
         })));
     }
 
-    /// Handles the outcome of the attempt in flight. After [`Drained::Stored`], call [`complete`](Self::complete).
+    /// Handles the outcome of the attempt in flight. After [`Drained::Stored`], call
+    /// [`complete`](Self::complete).
     pub(super) fn outcome(
         &mut self,
         instance: RouterInstanceId,
@@ -250,7 +255,8 @@ impl Queue {
                 }
                 return Ok(Drained::Stored);
             }
-            // The operator's limit for one publish may be lower than ours.
+            // The operator's limit on the size of a publish may be lower than ours, so retry the messages
+            // individually.
             (SendOutcome::MessageInvalid, _) if has_several => self.split(builder),
             (SendOutcome::MessageInvalid, _) => return breach(0, RouterFault::MessageInvalid),
             (SendOutcome::IdempotencyConflict, SendMode::Initial) => {
@@ -271,7 +277,8 @@ impl Queue {
                 self.wait(Drain::Spacing, SEND_ATTEMPT_SPACING_MS, builder);
             }
             (SendOutcome::TransportFailure | SendOutcome::RetryIdentityUnknown, _) => {
-                // A proxy's size limit, or a link too slow for the deadline, looks like a lost connection.
+                // A proxy's size limit, or a link too slow for the deadline, looks like a lost connection, so
+                // retry the messages individually.
                 if has_several {
                     self.split(builder);
                 }
@@ -286,7 +293,7 @@ impl Queue {
         Ok(Drained::GoesOn)
     }
 
-    /// Makes the bundle's messages go one by one.
+    /// Breaks up the current bundle, so that each of its messages is sent on its own.
     fn split(&mut self, builder: &mut StepBuilder<'_>) {
         for index in 0..self.bundled() {
             self.pending[index].split_off();

@@ -1,7 +1,8 @@
-//! Remembers the messages that the engine has just published, so that it need not open and verify their echoes.
+//! Caches the messages that the engine has just published, so that it need not decrypt and verify their
+//! echoes when it reads them back from the topic.
 //!
-//! Only a message with exactly the published hint and bytes is an echo. Any other takes the usual path, and so does an echo
-//! that was forgotten.
+//! A message counts as an echo only if its hint and bytes match the published ones exactly. Any other message
+//! is decrypted and verified as usual, and so is an echo whose entry has been evicted.
 
 use std::collections::VecDeque;
 
@@ -9,14 +10,14 @@ use crate::binding::HintedMessage;
 use crate::engine::io::limits::{ECHOES_BYTES_MAX, ECHOES_MAX};
 use crate::outer_message::OuterMessage;
 
-/// A message as the engine published it, and as it would open.
+/// A message that the engine published, paired with the result of decrypting and verifying it.
 #[derive(Clone, Debug)]
 pub(super) struct Echo {
     pub(super) published: HintedMessage,
     pub(super) opened: OuterMessage,
 }
 
-/// The expected echoes.
+/// A bounded cache of published messages that the engine expects to read back from their topics.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Echoes {
     oldest_first: VecDeque<Echo>,

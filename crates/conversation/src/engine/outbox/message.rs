@@ -1,4 +1,4 @@
-//! A signed message in the outbox, and the facts that decide how it is published.
+//! A signed message in the outbox, and the metadata that determines how it is published.
 
 use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId};
 
@@ -13,13 +13,13 @@ use crate::values::{ConversationId, Plaintext};
 /// Why a message is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// A step of the protocol that all members need.
+    /// A regular protocol message that all members need.
     Ordinary,
     /// A GENESIS proposal, which is published together with invitations.
     Genesis,
-    /// A notice, which wakes the other members.
+    /// A post notice (the author's early announcement of a post), which wakes the other members.
     Notice,
-    /// An answer to this member's catch-up request.
+    /// A response to the given member's catch-up request.
     Answer(AgentId),
 }
 
@@ -28,20 +28,21 @@ pub(crate) enum Purpose {
 pub(super) struct Message {
     sequence: u64,
     signed: EncodedSignedMessage,
-    /// The same message as it travels.
+    /// The message in its wire form.
     hinted: HintedMessage,
     purpose: Purpose,
     epoch: Epoch,
-    /// The content, until the message's echo is expected. `None` if the echo is of no use, or after a restart.
+    /// The plaintext, kept until it is moved into the echo cache. `None` if the echo will not need opening,
+    /// or if the message was restored from the store.
     plaintext: Option<Plaintext>,
-    /// Whether a bundle with this message failed.
+    /// Whether the message must be sent on its own, because a bundle containing it failed.
     is_split_off: bool,
     /// Whether a send was ever attempted.
     is_attempted: bool,
 }
 
 impl Message {
-    /// A message that the engine has just sealed from `plaintext`.
+    /// Creates a message that the engine has just sealed from `plaintext`.
     pub(super) fn new(
         sequence: u64,
         signed: EncodedSignedMessage,
@@ -50,7 +51,8 @@ impl Message {
         purpose: Purpose,
         epoch: Epoch,
     ) -> Self {
-        // We have the record or the post that we send, so its echo is dropped by its hint.
+        // We already have any record or post that we send, so its echo is dropped unopened, based on its
+        // hint.
         let is_known = matches!(hinted.hint(), Hint::Copy(_) | Hint::Head(_) | Hint::Notice(..));
         Message {
             sequence,
@@ -64,7 +66,7 @@ impl Message {
         }
     }
 
-    /// The message of a stored row.
+    /// Recreates a message from its stored row.
     pub(super) fn restored(
         row: &OutboundRow,
         signed: EncodedSignedMessage,
@@ -111,8 +113,11 @@ impl Message {
         self.is_attempted
     }
 
-    /// Whether the message may be in a publish that begins with `first`. Invitations need several shards, and a catch-up
-    /// answer is large. Either would delay a vote. A notice behind a GENESIS would delay its author's signature if it waited.
+    /// Returns whether this message may join a bundle that starts with `first`.
+    ///
+    /// A GENESIS (whose invitations span several shards) and a catch-up response (which is large) would both
+    /// delay a vote, so they are not bundled with ordinary messages. A post notice may follow a GENESIS,
+    /// because publishing it separately would delay the author's signature.
     pub(super) fn may_follow(&self, first: &Message) -> bool {
         use Purpose::{Genesis, Notice, Ordinary};
         let fits = matches!(
@@ -122,22 +127,23 @@ impl Message {
         fits && !first.is_split_off && !self.is_split_off
     }
 
-    /// Whether the message may be in one envelope with its neighbours in a bundle. A notice has other marks for push.
+    /// Returns whether the message may share an envelope with its neighbours in a bundle. A post notice may
+    /// not, because its envelope has different push flags.
     pub(super) fn shares_envelope(&self) -> bool {
         self.purpose != Purpose::Notice && self.hinted.form().len() <= SHARING_MESSAGE_BYTES_MAX
     }
 
-    /// Keeps the message out of all later bundles.
+    /// Marks the message to be sent on its own from now on.
     pub(super) fn split_off(&mut self) {
         self.is_split_off = true;
     }
 
-    /// Notes an attempt to send the message. Returns whether it is the first.
+    /// Records an attempt to send the message. Returns whether it is the first.
     pub(super) fn attempt(&mut self) -> bool {
         !std::mem::replace(&mut self.is_attempted, true)
     }
 
-    /// Returns the echo to expect, at most once.
+    /// Takes the message's entry for the echo cache. Returns `Some` at most once.
     pub(super) fn take_echo(&mut self) -> Option<Echo> {
         let opened = OuterMessage {
             plaintext: self.plaintext.take()?,

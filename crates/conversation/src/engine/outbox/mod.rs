@@ -1,7 +1,9 @@
-//! Keeps the messages that the Router has not confirmed, and sends them. Start at `Outbox::enqueue` and `Outbox::next`.
+//! Queues outgoing messages and sends them until the Router confirms them. Start at `Outbox::enqueue` and
+//! `Outbox::next`.
 //!
-//! Each conversation has its own queue, in stored order, with at most one bundle in flight. So a conversation's
-//! messages stay in order. Only a new proposal waits for other conversations, in `window`.
+//! Each conversation has its own queue, ordered as the messages were stored, with at most one bundle (a batch
+//! of messages published atomically) in flight. This keeps a conversation's messages in order. Queues are
+//! independent, except that new proposals share a send window (see `window`).
 
 mod bundle;
 mod drain;
@@ -34,7 +36,7 @@ pub(crate) use self::window::{ProposalWindow, SlotRequest};
 /// What a conversation publishes next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NextPublish {
-    /// The same envelopes as in the last attempt, which the backend stores once.
+    /// The same envelopes as in the previous attempt. The backend deduplicates them.
     Repeated,
     /// A new bundle, whose first message has this purpose. Call [`Outbox::cut`].
     New(Purpose),
@@ -43,23 +45,27 @@ pub(crate) enum NextPublish {
 /// The pending messages of all conversations.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Outbox {
-    /// A queue is removed when its last message is confirmed, so that idle conversations cost no time.
+    /// The send queue of each conversation. A queue is removed once its last message is confirmed, so that
+    /// idle conversations add no overhead.
     queues: LiteMap<ConversationId, Queue>,
-    /// Messages that were pending when recovery began; they wait for its end. Recovery's own messages use `queues`.
+    /// Messages that were pending when a recovery started, held back until it ends. The recovery's own
+    /// messages go through `queues`.
     retained: LiteMap<ConversationId, VecDeque<Message>>,
-    /// The attempt and sequence of each message that was in flight when recovery began. It is not sent again until that
-    /// attempt's outcome arrives, so that two attempts do not race at the Router.
+    /// The attempt id and sequence number of each message that was in flight when a recovery started. The
+    /// message is not resent until that attempt's outcome arrives, so that two attempts cannot race at the
+    /// Router.
     interrupted: Vec<(AttemptId, u64)>,
     next_sequence: u64,
     next_attempt: u64,
     echoes: Echoes,
     rtt: RttEstimator,
-    /// The first attempt since the Router last confirmed any bundle.
+    /// The time of the first send attempt since the Router last confirmed a bundle of any conversation.
     unconfirmed_since_ms: Option<u64>,
 }
 
 impl Outbox {
-    /// Creates an empty outbox that continues the store's numbering.
+    /// Creates an empty outbox that numbers messages from `next_sequence`, continuing where the store left
+    /// off.
     pub(crate) fn new(next_sequence: u64) -> Self {
         Outbox {
             next_sequence,
@@ -67,7 +73,7 @@ impl Outbox {
         }
     }
 
-    /// Appends a stored message to its conversation's queue.
+    /// Appends a message loaded from the store to its conversation's queue.
     pub(crate) fn restore(
         &mut self,
         row: &OutboundRow,
@@ -81,7 +87,8 @@ impl Outbox {
         );
     }
 
-    /// Appends a new message to its conversation's queue. Returns the row that the same step must store.
+    /// Appends a new message to its conversation's queue. Returns the message's row, which the caller must
+    /// store in the same step.
     pub(crate) fn enqueue(
         &mut self,
         conversation: ConversationId,
@@ -103,14 +110,15 @@ impl Outbox {
         queue.or_insert_with(|| Queue::new(conversation)).push(message);
     }
 
-    /// Forgets a conversation that is unloaded. Its stored messages stay, and the outcome of its attempt is ignored.
+    /// Drops the in-memory messages of a conversation that is being unloaded. They remain in the store, and
+    /// the outcome of any attempt in flight is ignored.
     pub(crate) fn remove(&mut self, conversation: &ConversationId) {
         self.queues.remove(conversation);
         self.retained.remove(conversation);
         self.unconfirmed_since_ms.take_if(|_| self.queues.is_empty());
     }
 
-    /// The sequence that the next message gets.
+    /// Returns the sequence number that the next message will be assigned.
     pub(crate) fn next_sequence(&self) -> u64 {
         self.next_sequence
     }
@@ -119,19 +127,20 @@ impl Outbox {
         self.queues.get(conversation).into_iter().flat_map(Queue::pending)
     }
 
-    /// Whether a conversation's queue has a message with a lower sequence than this.
+    /// Returns whether the conversation's queue contains a message numbered below `sequence`.
     pub(crate) fn has_below(&self, conversation: &ConversationId, sequence: u64) -> bool {
         self.queued(conversation)
             .any(|message| message.sequence() < sequence)
     }
 
-    /// Whether a notice is about to leave.
+    /// Returns whether the conversation's queue contains a post notice.
     pub(crate) fn has_notice(&self, conversation: &ConversationId) -> bool {
         self.queued(conversation)
             .any(|message| message.purpose() == Purpose::Notice)
     }
 
-    /// Whether the message with this sequence is queued or retained.
+    /// Returns whether the message numbered `sequence` is still pending, either queued or held back for a
+    /// recovery.
     pub(crate) fn has(&self, conversation: &ConversationId, sequence: u64) -> bool {
         let retained = self.retained.get(conversation).into_iter().flatten();
         self.queued(conversation)
@@ -139,7 +148,8 @@ impl Outbox {
             .any(|message| message.sequence() == sequence)
     }
 
-    /// Whether the first copy of a message with this hint is queued or retained. Resends have no epoch, and do not count.
+    /// Returns whether the original of a message with this hint is still pending, either queued or held back
+    /// for a recovery. Resent copies, which have no epoch, do not count.
     pub(crate) fn has_first_copy(&self, conversation: &ConversationId, hint: Hint) -> bool {
         let retained = self.retained.get(conversation).into_iter().flatten();
         self.queued(conversation)
@@ -147,7 +157,8 @@ impl Outbox {
             .any(|message| message.hinted().hint() == hint && message.epoch() != Epoch::NONE)
     }
 
-    /// Counts a conversation's queued and retained messages.
+    /// Returns the number of unconfirmed messages in a conversation, including those held back for a
+    /// recovery.
     pub(crate) fn pending(&self, conversation: &ConversationId) -> usize {
         let retained = self.retained.get(conversation).map_or(0, VecDeque::len);
         retained
@@ -157,16 +168,17 @@ impl Outbox {
                 .map_or(0, |queue| queue.pending().len())
     }
 
-    /// Since when the Router has left a conversation's queued messages unconfirmed. Messages that have not left yet wait
-    /// for other publishes, so for them any confirmation counts.
+    /// Returns the time since which the conversation's queued messages have been waiting for the Router's
+    /// confirmation. Messages that have not been sent yet are waiting behind other conversations' publishes,
+    /// so the outbox-wide time applies to them, and any confirmation resets it.
     pub(crate) fn unconfirmed_since_ms(&self, conversation: &ConversationId) -> Option<u64> {
         let queue = self.queues.get(conversation)?;
         let since_ms = queue.unconfirmed_since_ms().or(self.unconfirmed_since_ms);
         since_ms.filter(|_| self.is_draining(conversation))
     }
 
-    /// Returns a conversation's request for a slot in the send window. It needs none for a retry, or for a message about an
-    /// earlier post.
+    /// Returns the conversation's request for a slot in the send window, or `None` if it needs no slot.
+    /// Retries need none, and neither do signatures, votes or record copies, which belong to an earlier post.
     pub(crate) fn slot_request(&self, conversation: &ConversationId) -> Option<SlotRequest> {
         let first = self.queued(conversation).next()?;
         let is_earlier = matches!(
@@ -179,18 +191,20 @@ impl Outbox {
         })
     }
 
-    /// Whether the conversation has messages waiting for the Router. Retained messages do not count.
+    /// Returns whether the conversation has queued messages that the Router has yet to confirm. Messages held
+    /// back for a recovery do not count.
     pub(crate) fn is_draining(&self, conversation: &ConversationId) -> bool {
         self.queued(conversation).next().is_some()
     }
 
-    /// Counts the queued catch-up answers to a member.
+    /// Returns the number of queued catch-up responses to `member`.
     pub(crate) fn answers_pending(&self, conversation: &ConversationId, member: &AgentId) -> usize {
         let to_member = |message: &&Message| message.purpose() == Purpose::Answer(*member);
         self.queued(conversation).filter(to_member).count()
     }
 
-    /// Holds back the conversation's pending messages until [`release`](Self::release).
+    /// Holds back the conversation's pending messages for the duration of a recovery, until
+    /// [`release`](Self::release) is called.
     pub(crate) fn fence(&mut self, conversation: ConversationId, builder: &mut StepBuilder<'_>) {
         let retained = self.retained.entry(conversation).or_default();
         if let Some(queue) = self.queues.get_mut(&conversation) {
@@ -203,14 +217,14 @@ impl Outbox {
         }
     }
 
-    /// Appends the retained messages to the queue, in their original order.
+    /// Returns the messages that `fence` held back to the end of the queue, in their original order.
     pub(crate) fn release(&mut self, conversation: ConversationId) {
         for message in self.retained.remove(&conversation).into_iter().flatten() {
             self.push(conversation, message);
         }
     }
 
-    /// Discards the retained messages, because they belong to a previous Router instance.
+    /// Discards the messages that `fence` held back, because they were meant for a previous Router instance.
     pub(crate) fn discard(&mut self, conversation: ConversationId, builder: &mut StepBuilder<'_>) {
         let Some(retained) = self.retained.get_mut(&conversation) else {
             return;
@@ -228,21 +242,21 @@ impl Outbox {
         }
     }
 
-    /// Lets a conversation's only message wait a moment for the next, so that both leave in one publish.
+    /// Briefly delays a conversation's only queued message, so that it can share a publish with the next one.
     pub(crate) fn gather(&mut self, conversation: &ConversationId, builder: &mut StepBuilder<'_>) {
         if let Some(queue) = self.queues.get_mut(conversation) {
             queue.gather(builder);
         }
     }
 
-    /// Handles a conversation's drain timer.
+    /// Handles a conversation's drain timer, which ends a batching or retry delay.
     pub(crate) fn on_timer(&mut self, conversation: &ConversationId) {
         if let Some(queue) = self.queues.get_mut(conversation) {
             queue.timer();
         }
     }
 
-    /// Returns the conversations that can make an attempt.
+    /// Returns the conversations that have messages to send and are not waiting for an outcome or a timer.
     pub(crate) fn ready(&self) -> Vec<ConversationId> {
         let ready = self.queues.iter().filter(|(_, queue)| queue.is_ready());
         ready.map(|(id, _)| *id).collect()
@@ -255,7 +269,8 @@ impl Outbox {
         }
     }
 
-    /// Decides what a [ready](Self::ready) conversation publishes on the topic of `keys`. `None` if it must wait.
+    /// Decides what a [ready](Self::ready) conversation publishes next on the topic that `keys` belong to.
+    /// Returns `None` if it must wait.
     pub(crate) fn next(&self, conversation: &ConversationId, keys: &TopicKeys) -> Option<NextPublish> {
         let first = self.front(conversation).next()?;
         Some(match self.queues.get(conversation)?.bundle() {
@@ -264,7 +279,7 @@ impl Outbox {
         })
     }
 
-    /// The first messages of a conversation's queue, from which the next bundle is cut.
+    /// Returns the messages at the front of a conversation's queue that are eligible for the next bundle.
     fn front(&self, conversation: &ConversationId) -> impl Iterator<Item = &Message> {
         let is_free = |message: &&Message| {
             self.interrupted
@@ -276,7 +291,8 @@ impl Outbox {
             .take_while(is_free)
     }
 
-    /// Makes a conversation's next bundle: the `leading` envelopes, then the first messages of its queue.
+    /// Builds a conversation's next bundle from the `leading` envelopes, followed by the messages at the
+    /// front of its queue.
     pub(crate) fn cut(
         &mut self,
         conversation: &ConversationId,
@@ -294,7 +310,7 @@ impl Outbox {
         )
     }
 
-    /// Transmits a conversation's bundle.
+    /// Starts an attempt to send the conversation's current bundle.
     pub(crate) fn transmit(
         &mut self,
         conversation: &ConversationId,
@@ -308,13 +324,14 @@ impl Outbox {
         }
     }
 
-    /// Returns an id that no other transmission has.
+    /// Allocates a unique id for a send attempt.
     pub(crate) fn new_attempt(&mut self) -> AttemptId {
         AttemptId(take(&mut self.next_attempt))
     }
 
-    /// Handles an attempt's outcome. Returns `None` if an echo or a fence made it obsolete. After
-    /// [`Drained::Stored`], call [`complete`](Self::complete).
+    /// Handles the outcome of a send attempt. Returns `None` if the outcome is stale, because the bundle was
+    /// already confirmed by its echo or held back by `fence`. After [`Drained::Stored`], call
+    /// [`complete`](Self::complete).
     pub(crate) fn on_outcome(
         &mut self,
         attempt: AttemptId,
@@ -328,13 +345,14 @@ impl Outbox {
         Some((*conversation, queue.outcome(instance, outcome, builder)))
     }
 
-    /// Whether a delivered envelope proves that the Router stored the conversation's bundle.
+    /// Returns whether an envelope read from the topic proves that the Router stored the conversation's
+    /// bundle.
     pub(crate) fn is_receipt(&self, conversation: &ConversationId, data: &[u8]) -> bool {
         let bundle = self.queues.get(conversation).and_then(Queue::bundle);
         bundle.is_some_and(|bundle| bundle.is_proved_by(data))
     }
 
-    /// Completes a conversation's bundle, and measures how long its attempt took.
+    /// Removes a conversation's confirmed bundle from its queue, and records the attempt's round-trip time.
     pub(crate) fn complete(&mut self, conversation: &ConversationId, builder: &mut StepBuilder<'_>) {
         let Some(queue) = self.queues.get_mut(conversation) else {
             return;
@@ -349,17 +367,18 @@ impl Outbox {
         self.unconfirmed_since_ms = None;
     }
 
-    /// Returns what a delivered message says, if the engine has just published exactly this message.
+    /// Returns the cached contents of a received message if it is an echo, that is, identical to a message
+    /// that the engine has just published.
     pub(crate) fn take_echo(&mut self, message: &HintedMessage) -> Option<OuterMessage> {
         self.echoes.take(message)
     }
 
-    /// How long publishes have recently taken.
+    /// Returns the round-trip time estimate for recent publishes.
     pub(crate) fn rtt(&self) -> RttEstimator {
         self.rtt
     }
 
-    /// Counts the duration of a publish that bypassed the queues.
+    /// Records the round-trip time of a publish that bypassed the queues.
     pub(crate) fn measure_rtt(&mut self, since_ms: u64, now_ms: u64) {
         self.rtt.measure(since_ms, now_ms);
     }

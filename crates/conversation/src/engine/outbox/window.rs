@@ -1,8 +1,9 @@
-//! A send window that paces a broadcast: limits how many new proposals are in flight at once (decision 0032). Start at
-//! `ProposalWindow::grant`.
+//! A send window that paces a broadcast (posts to many conversations at once) by limiting the number of new
+//! proposals in flight (decision 0032). Start at `ProposalWindow::grant`.
 //!
-//! A proposal keeps its slot until the engine reads it back from the topic. That takes one trip, and more while the engine
-//! is busy with the answers to earlier proposals. It needs no other member, so an absent one holds no slot.
+//! A proposal holds its slot until the engine reads it back from the topic. That takes one round trip, or
+//! longer while the engine is busy with responses to earlier proposals. No other member is involved, so an
+//! absent member cannot tie up a slot.
 
 use crate::engine::io::limits::PROPOSAL_SLOTS_MAX;
 use crate::engine::io::timing::{
@@ -11,11 +12,11 @@ use crate::engine::io::timing::{
 use crate::engine::io::{LeakyBucket, StepBuilder, TimerId};
 use crate::values::ConversationId;
 
-/// A conversation that needs a slot.
+/// A conversation's request for a slot in the proposal send window.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SlotRequest {
     pub(crate) conversation_id: ConversationId,
-    /// The outbox sequence of its first message. The lowest goes first.
+    /// The outbox sequence number of the conversation's first queued message. The lowest is served first.
     pub(crate) sequence: u64,
 }
 
@@ -25,20 +26,20 @@ struct Slot {
     since_ms: u64,
 }
 
-/// The proposals that are on their way to the topic and back.
+/// A send window that limits how many proposals have been published but not yet read back from their topics.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProposalWindow {
-    /// Oldest first.
+    /// The occupied slots, oldest first.
     taken: Vec<Slot>,
-    /// Whether a conversation was left without a slot last time.
+    /// Whether the last call to `grant` left a conversation without a slot.
     is_contended: bool,
-    /// The time that the members get to answer a broadcast.
+    /// The time that members are still allowed for responding to a broadcast before proposals are resent.
     answering: LeakyBucket,
 }
 
 impl ProposalWindow {
-    /// Gives the free slots to the oldest `requests`, and returns those. `is_on_its_way` says whether a conversation still
-    /// waits to read its proposal back.
+    /// Assigns the free slots to the oldest `requests`, and returns the conversations that received one.
+    /// `is_on_its_way` reports whether a conversation is still waiting to read its proposal back.
     pub(crate) fn grant(
         &mut self,
         mut requests: Vec<SlotRequest>,
@@ -67,7 +68,8 @@ impl ProposalWindow {
         let was_contended = std::mem::replace(&mut self.is_contended, !requests.is_empty());
         if was_contended || self.is_contended {
             let room_ms = RESEND_POSTPONED_MS_MAX.saturating_sub(self.answering_ms(now_ms));
-            // A broadcast shows only when the slots are taken, and the posts in them belong to it.
+            // A broadcast is only detected once all slots are taken, so count the posts that already hold
+            // them as part of it.
             let posts = if was_contended {
                 granted.len()
             } else {
@@ -85,7 +87,8 @@ impl ProposalWindow {
         granted
     }
 
-    /// How many more milliseconds the members get to answer a broadcast, before any proposal is resent.
+    /// Returns how many milliseconds members have left to respond to a broadcast before any proposal is
+    /// resent.
     pub(crate) fn answering_ms(&mut self, now_ms: u64) -> u64 {
         self.answering.wait_ms(0, now_ms)
     }

@@ -1,4 +1,5 @@
-//! The in-memory index of the certified history: its records, anchors and posts. Record contents stay in the store.
+//! The in-memory index of the certified history: its records, anchors and posts. Record contents stay in the
+//! store.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +11,14 @@ use crate::store::rows::RecordFacts;
 use crate::values::{ActionCore, AnchorHash, PostId, ReanchorBody, RecordHash, RouterAnchor};
 use crate::verification::{CertifiedPost, Position, VerifiedRouterAnchor};
 
-/// One certified record.
+/// The chain's entry for one certified record.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Link {
     pub(crate) record_hash: RecordHash,
     anchor_hash: AnchorHash,
 }
 
-/// The item that follows a position.
+/// The item (a record or a re-anchor) that follows a position in the chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Next {
     /// The record at this ordinal.
@@ -26,15 +27,15 @@ pub(crate) enum Next {
     Anchor(usize),
 }
 
-/// Records and anchors, each in order.
+/// An in-memory index of a conversation's certified records and anchors, each in order.
 #[derive(Clone, Debug)]
 pub(crate) struct Chain {
     links: Vec<Link>,
     ordinals: BTreeMap<RecordHash, u64>,
-    /// Never empty. The last one is the current anchor.
+    /// The anchors, oldest first. Never empty; the last is the current anchor.
     anchors: Vec<VerifiedRouterAnchor>,
     posts: BTreeMap<(AgentId, PostId), CertifiedPost>,
-    /// The estimated bytes of each member's posts, in the membership's order.
+    /// The estimated total size of each member's posts, in membership order.
     stored_bytes: Vec<RecordBytes>,
 }
 
@@ -60,7 +61,7 @@ impl Chain {
         self.push_facts(&facts_of(action, record_hash, anchor_hash), membership);
     }
 
-    /// Appends a certified record.
+    /// Appends a certified record, given the summary of it in `facts`.
     pub(super) fn push_facts(&mut self, facts: &RecordFacts, membership: &Membership) {
         let intent = facts.intent_hash;
         let ordinal = self.records();
@@ -83,17 +84,17 @@ impl Chain {
         self.anchors.push(anchor);
     }
 
-    /// The number of records, which is also the next record's ordinal.
+    /// Returns the number of records, which is also the next record's ordinal.
     pub(super) fn records(&self) -> u64 {
         self.links.len() as u64
     }
 
-    /// Whether no GENESIS is certified yet.
+    /// Returns whether the chain has no records, meaning that no GENESIS has been certified yet.
     pub(super) fn is_empty(&self) -> bool {
         self.links.is_empty()
     }
 
-    /// The last record.
+    /// Returns the hash of the last certified record.
     pub(super) fn head(&self) -> Option<&RecordHash> {
         self.links.last().map(|link| &link.record_hash)
     }
@@ -102,12 +103,12 @@ impl Chain {
         &self.anchors[self.anchors.len() - 1]
     }
 
-    /// The Router instance of the current anchor.
+    /// Returns the Router instance of the current anchor.
     pub(super) fn instance(&self) -> RouterInstanceId {
         *self.current_anchor().value().to_body().router_instance_id()
     }
 
-    /// The position that the next record must extend.
+    /// Returns the position that the next record must extend: the head and the current anchor.
     pub(super) fn position(&self) -> Position {
         Position {
             record_hash: self.head().copied(),
@@ -115,12 +116,13 @@ impl Chain {
         }
     }
 
-    /// Whether a requested position (`None`: before GENESIS) is the end of this chain.
+    /// Returns whether `position` is the end of this chain. `None` stands for the position before GENESIS.
     pub(super) fn ends_at(&self, position: Option<&Position>) -> bool {
         position.map_or(self.is_empty(), |position| *position == self.position())
     }
 
-    /// Whether a re-anchor replaces the current anchor and selects the head.
+    /// Returns whether a re-anchor applies at the end of this chain: it replaces the current anchor and
+    /// selects the head.
     pub(super) fn is_extended_by(&self, body: &ReanchorBody) -> bool {
         body.previous_anchor_hash == *self.current_anchor().hash()
             && self.head() == Some(&body.selected_record_hash)
@@ -130,13 +132,13 @@ impl Chain {
         self.posts.get(&(author, post_id))
     }
 
-    /// The ids of one member's posts.
+    /// Returns the ids of `member`'s certified posts.
     pub(super) fn post_ids(&self, member: AgentId) -> impl Iterator<Item = PostId> {
         let posts = self.posts.keys().filter(move |(author, _)| *author == member);
         posts.map(|(_, post_id)| *post_id)
     }
 
-    /// The estimated bytes of each member's posts, in the membership's order.
+    /// Returns the estimated total size of each member's posts, in membership order.
     pub(super) fn stored_bytes(&self) -> &[RecordBytes] {
         &self.stored_bytes
     }
@@ -149,7 +151,6 @@ impl Chain {
         &self.anchors
     }
 
-    /// The index of an anchor.
     fn anchor_index(&self, hash: &AnchorHash) -> Option<usize> {
         self.anchors.iter().position(|anchor| anchor.hash() == hash)
     }
@@ -158,7 +159,7 @@ impl Chain {
         self.anchors.iter().find(|anchor| anchor.hash() == hash)
     }
 
-    /// The anchor a record was certified under.
+    /// Returns the anchor that a record was certified under.
     pub(super) fn anchor_of(&self, link: &Link) -> Option<&VerifiedRouterAnchor> {
         self.anchor(&link.anchor_hash)
     }
@@ -174,12 +175,13 @@ impl Chain {
         self.ordinals.get(record).copied()
     }
 
-    /// Whether the record is on the chain.
+    /// Returns whether the chain contains the record.
     pub(super) fn contains(&self, record: &RecordHash) -> bool {
         self.ordinals.contains_key(record)
     }
 
-    /// Returns the item after `position` (`None`: before GENESIS), unless it is the end or not on this chain.
+    /// Returns the record or re-anchor that follows `position`, or `None` if that position is the end or is
+    /// not on this chain. A `position` of `None` means before GENESIS.
     pub(crate) fn next(&self, position: Option<&Position>) -> Option<Next> {
         let Some(position) = position else {
             return (!self.links.is_empty()).then_some(Next::Record(0));
@@ -198,7 +200,8 @@ impl Chain {
         (ordinal + 1 < self.links.len() as u64).then_some(Next::Record(ordinal + 1))
     }
 
-    /// Counts the records and re-anchors before `position` (`None`: before GENESIS), if it is on this chain.
+    /// Returns the number of records and re-anchors before `position`, or `None` if it is not on this chain.
+    /// A `position` of `None` means before GENESIS.
     pub(super) fn items_before(&self, position: Option<&Position>) -> Option<u64> {
         let Some(position) = position else { return Some(0) };
         let ordinal = *self.ordinals.get(position.record_hash.as_ref()?)?;
@@ -206,7 +209,7 @@ impl Chain {
         Some(ordinal + 1 + index as u64)
     }
 
-    /// The position after an item.
+    /// Returns the position immediately after the given record or re-anchor.
     pub(super) fn after(&self, next: Next) -> Option<Position> {
         Some(match next {
             Next::Record(ordinal) => {
@@ -226,7 +229,8 @@ impl Chain {
         })
     }
 
-    /// Returns the ordinal of the record that anchor `index` selects; `None` for the genesis anchor or a bad index.
+    /// Returns the ordinal of the record that anchor `index` selects, or `None` for the genesis anchor or an
+    /// out-of-range index.
     fn selected(&self, index: usize) -> Option<u64> {
         match self.anchors.get(index)?.value() {
             RouterAnchor::Genesis(_) => None,
@@ -238,7 +242,8 @@ impl Chain {
     }
 }
 
-/// What a chain keeps of the certified record of `action`. That is no send key.
+/// Returns the summary that a chain keeps of the certified record of `action`. Its `send_key` is always
+/// `None`.
 pub(super) fn facts_of(action: &ActionCore, record_hash: RecordHash, anchor_hash: AnchorHash) -> RecordFacts {
     let post = action.post_intent();
     RecordFacts {

@@ -1,4 +1,4 @@
-//! Remembers each delivery of another member's post to the host, and whether the host has acknowledged it.
+//! Tracks each delivery of another member's post to the host, and whether the host has acknowledged it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,10 +16,12 @@ use crate::store::{Read, Source, Table};
 use crate::values::{ConversationId, DeliveryToken, PostIntent};
 
 impl Delivery {
-    /// The canonical JSON of the message projection ([`Message`]). Only a lazy engine's delivery reads `source`.
+    /// Returns the delivered post as the canonical JSON of a [`Message`]. `source` is read only if the
+    /// delivery came from a lazy engine, which leaves messages in the store.
     ///
     /// # Errors
-    /// [`OpenError`] if the record's row cannot be read, or has another post than the one that was certified.
+    /// [`OpenError`] if the record's row cannot be read, or contains a different post from the one that was
+    /// certified.
     pub fn canonical_message(&self, source: &dyn Source) -> Result<String, OpenError> {
         let (membership, recipient, ordinal) = match &self.message {
             DeliveredMessage::Text(text) => return Ok(text.clone()),
@@ -40,15 +42,16 @@ impl Delivery {
     }
 }
 
-/// One delivery.
+/// The state of one delivery of a post to the host.
 #[derive(Debug)]
 struct DeliveryEntry {
     conversation_id: ConversationId,
-    /// The record's index in the chain, until the host acknowledges it.
+    /// The record's index in the chain, or `None` once the host has acknowledged the delivery or it has been
+    /// cancelled.
     pending: Option<u64>,
 }
 
-/// Every delivery, by its token.
+/// All deliveries of other members' posts to the host, indexed by token.
 #[derive(Debug, Default)]
 pub(crate) struct Deliveries {
     entries: BTreeMap<DeliveryToken, DeliveryEntry>,
@@ -56,12 +59,14 @@ pub(crate) struct Deliveries {
 }
 
 impl Deliveries {
-    /// Makes every later [`message`](Self::message) a reference to its row. The shell must have a [`Source`].
+    /// Makes later calls to [`message`](Self::message) return a reference to the stored row instead of the
+    /// text. The shell must then have a [`Source`] to read it from.
     pub(crate) fn leave_messages_in_store(&mut self) {
         self.are_messages_stored = true;
     }
 
-    /// The message for the delivery of the record at `ordinal`; `None` if the post has no projection.
+    /// Builds the message to deliver to the host for the record at `ordinal`, or returns `None` if the post
+    /// cannot be converted to a `Message`.
     pub(crate) fn message(
         &self,
         post: &PostIntent,
@@ -81,7 +86,8 @@ impl Deliveries {
         })
     }
 
-    /// Adds the delivery of the record at `ordinal`. Returns false if another delivery had its token.
+    /// Adds the delivery of the record at `ordinal`. Returns `false` if another delivery already had the same
+    /// token.
     pub(crate) fn insert(
         &mut self,
         conversation_id: ConversationId,
@@ -107,13 +113,15 @@ impl Deliveries {
         }
     }
 
-    /// Forgets the acknowledged deliveries of a conversation that is unloaded. The host still has the others.
+    /// Forgets the acknowledged deliveries of a conversation that is being unloaded. Unacknowledged ones are
+    /// kept, because the host still holds their tokens.
     pub(crate) fn forget_acknowledged(&mut self, id: &ConversationId) {
         self.entries
             .retain(|_, entry| entry.conversation_id != *id || entry.pending.is_some());
     }
 
-    /// Ends the deliveries of a conversation that is deleted. The host may still acknowledge one that it is handling.
+    /// Cancels the pending deliveries of a deleted conversation. Their tokens stay valid, because the host
+    /// may still acknowledge a delivery that it is handling.
     pub(crate) fn cancel_pending(&mut self, id: &ConversationId) {
         for entry in self.entries.values_mut() {
             entry.pending.take_if(|_| entry.conversation_id == *id);
@@ -124,14 +132,14 @@ impl Deliveries {
         Some(self.entries.get(token)?.conversation_id)
     }
 
-    /// Whether the host has yet to acknowledge a delivery of this conversation.
+    /// Returns whether the host has yet to acknowledge a delivery from this conversation.
     pub(crate) fn has_pending(&self, id: &ConversationId) -> bool {
         self.entries
             .values()
             .any(|entry| entry.pending.is_some() && entry.conversation_id == *id)
     }
 
-    /// Stores the host's acknowledgment, unless it is a repetition.
+    /// Persists the host's acknowledgement of a delivery. Repeated acknowledgements have no effect.
     pub(crate) fn acknowledge(
         &mut self,
         delivery_token: DeliveryToken,

@@ -1,8 +1,10 @@
-//! Decides which certified records are applied before the messages that led to them are read (decision 0032).
+//! Decides which certified records are applied *early*, before the messages that led to them have been read
+//! (decision 0032).
 //!
-//! The member then neither signs nor votes for that record. This is safe only if nobody needs its vote. A certificate
-//! does not show that: a liar can hide its own vote from the others, and give the whole record to this member alone. A
-//! certified *successor* does show it, because a quorum built on the record.
+//! The local agent neither signs nor votes for such a record, which is safe only if no other member needs its
+//! vote. A certificate does not prove that, because a dishonest member can hide its own vote from the others
+//! and give the complete record to the local agent alone. A certified *successor* does prove it, because a
+//! quorum has built on the record.
 
 use std::collections::VecDeque;
 
@@ -11,13 +13,14 @@ use crate::engine::io::limits::EARLY_RECORDS_MAX;
 use crate::values::{ActionHash, RecordHash};
 use crate::verification::{Position, VerifiedCertifiedRecord};
 
-/// The records that were applied early since the last one that took the usual path, oldest first.
+/// The records that were applied early (without signing or voting) since the last one that was certified
+/// normally, oldest first.
 #[derive(Clone, Debug, Default)]
 pub(super) struct EarlyRecords(VecDeque<(ActionHash, RecordHash)>);
 
 impl EarlyRecords {
-    /// Decides whether `record` is applied early, and remembers it if so. It must extend the head, which is at `position`,
-    /// and `successor` must extend it.
+    /// Returns whether `record` can be applied without signing or voting, and remembers it if so. It must
+    /// extend the head at `position`, and `successor` must extend it.
     pub(super) fn admit(
         &mut self,
         record: &VerifiedCertifiedRecord,
@@ -40,19 +43,21 @@ impl EarlyRecords {
         *self = EarlyRecords::default();
     }
 
-    /// Notes the new head. If it took the usual path, the messages about the early records have been read.
+    /// Handles a new head. If the head was certified normally, all messages about the records applied early
+    /// have been read, so those records are forgotten.
     pub(super) fn on_certified(&mut self, head: &RecordHash) {
         if self.0.back().is_some_and(|(_, last)| last != head) {
             self.clear();
         }
     }
 
-    /// Whether the head is one of them. Its successor is then certified already, so no proposal can win that position.
+    /// Returns whether the head was applied early. If so, its successor is already certified and no proposal
+    /// can win that position.
     pub(super) fn has_head(&self) -> bool {
         !self.0.is_empty()
     }
 
-    /// Whether a hint names one of the records, or its action.
+    /// Returns whether `hint` identifies a proposal, signature or vote for a record that was applied early.
     pub(super) fn covers(&self, hint: Hint) -> bool {
         self.0.iter().any(|(action, record)| {
             [

@@ -1,7 +1,9 @@
-//! Decides when to sign where the history ends, for an export of this agent or of another member (decision 0039).
+//! Decides when to sign a statement of where the history ends, for an export by the local agent or another
+//! member (decision 0039).
 //!
-//! A member that is asked first publishes a marker, and signs when it reads that marker back. Otherwise a member that was
-//! away would find an old request, and sign an old head with today's date. Nothing is stored: the exporter asks again.
+//! On receiving a request, a member first publishes a random marker, and signs only when it reads that marker
+//! back. Otherwise a member that had been offline would find an old request and sign a stale head with
+//! today's date. Nothing is persisted, because the exporter can ask again.
 
 use conclave_crypto::AgentId;
 use conclave_crypto::randomness::random_array;
@@ -11,33 +13,37 @@ use crate::engine::io::limits::{HEAD_ANSWER_INTERVAL_MS, HEAD_MARKER_WAIT_MS};
 use crate::engine::io::{Ignored, StepBuilder};
 use crate::membership::Membership;
 
-/// What the conversation publishes in reply to a message about heads.
+/// What the conversation publishes in reply to a message in the exchange that confirms where the history
+/// ends.
 #[derive(Clone, Copy, Debug)]
 #[must_use]
 pub(super) enum Reply {
     Nothing,
     Marker([u8; 16]),
-    /// A signed statement of its head, with the marker's time: posts that were published after the marker are still unread.
+    /// A signed statement of the local head. It carries the marker's time, because posts published after the
+    /// marker have not been read yet.
     Statement {
         time_ms: u64,
     },
 }
 
-/// One conversation's state of asking and answering.
+/// One conversation's state in the exchange by which members request and sign statements of where the history
+/// ends.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Heads {
-    /// Our marker, until we read it back.
+    /// The random marker that we published in response to a request, until we read it back from the topic.
     marker: Option<[u8; 16]>,
-    /// When our latest marker was made.
+    /// When our latest marker was created.
     marked_ms: u64,
-    /// The time in the latest request of ours that we read back.
+    /// The timestamp of our latest head request that we have read back from the topic.
     asked_ms: Option<u64>,
-    /// At most one verified answer for each member, with the value of `asked_ms` at its arrival.
+    /// At most one verified head statement per member, paired with the value of `asked_ms` when it arrived.
     answers: Vec<(HeadStatement, u64)>,
 }
 
 impl Heads {
-    /// The members' verified answers to our requests that were made at or after `since_ms`.
+    /// Returns the members' verified head statements, received in response to our requests made at or after
+    /// `since_ms`.
     pub(super) fn answers(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
         let answers = self.answers.iter();
         answers.filter_map(move |(answer, asked_ms)| (*asked_ms >= since_ms).then_some(answer))
@@ -84,8 +90,9 @@ impl Heads {
         }
     }
 
-    /// Makes a marker, unless one is on its way or was just answered. All members read each answer, so a member that uses up
-    /// this limit keeps no answer from another.
+    /// Creates a marker to publish in response to a head request, unless one is in flight or a request was
+    /// just answered. Every member reads each response, so a member that exhausts this rate limit cannot
+    /// deprive another of one.
     fn mark(&mut self, builder: &mut StepBuilder<'_>) -> Result<Reply, Ignored> {
         let wait_ms = self
             .marker
@@ -99,7 +106,8 @@ impl Heads {
         ))
     }
 
-    /// Keeps a member's newest answer, so that a replay cannot replace it.
+    /// Stores a member's head statement only if it is newer than the one already held, so that a replay
+    /// cannot replace it.
     fn keep(&mut self, answer: HeadStatement, asked_ms: u64) -> Result<(), Ignored> {
         match self
             .answers

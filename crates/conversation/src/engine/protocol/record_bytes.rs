@@ -1,20 +1,21 @@
-//! Estimates the size of certified records, for the limits on storage (decision 0024). A record must be counted before it is signed,
-//! so both estimates need only the length of its content and the number of members.
+//! Estimates the size of certified records for the storage limits (decision 0024). A record must be accounted
+//! for before it is signed, so both estimates depend only on the content length and the number of members.
 
 use std::ops::AddAssign;
 
-/// The two sizes of some records.
+/// The estimated size of one or more records, both as stored and as expanded for verification.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RecordBytes {
-    /// What the store keeps: one row with its key, which has the content once and two bare signatures of each member.
-    pub(crate) packed: u64,
-    /// The signed texts that a start rebuilds and verifies: three copies of the post, and a signature and a vote of each
+    /// The size in the store: one row and its key, holding the content once and two raw signatures per
     /// member.
+    pub(crate) packed: u64,
+    /// The size of the signed texts that are rebuilt and verified at startup: three copies of the post, plus
+    /// a signature and a vote per member.
     pub(crate) unpacked: u64,
 }
 
 impl RecordBytes {
-    /// The sizes of one record.
+    /// Estimates the size of one record.
     pub(crate) const fn of(content_bytes: usize, members: usize) -> Self {
         let content_bytes = content_bytes as u64;
         let members = members as u64;

@@ -1,22 +1,23 @@
-//! Suppresses needless resends of messages that are on the topic already. Start at `ResendState`.
+//! Suppresses needless resends of messages that are already on the topic. Start at `ResendState`.
 //!
-//! A proposal that was read back stays on the topic until a later post is proposed, so a copy helps no absent member.
-//! Without this, a program that starts anew for each webhook would resend at every start. Resends resume when another
-//! member writes.
+//! Once a proposal has been read back, it stays on the topic until a later post is proposed, so another copy
+//! would not help an absent member. Without this suppression, an agent that starts afresh for each webhook
+//! would resend at every start. Resends resume when another member sends a message.
 
 use crate::values::ActionHash;
 
-/// The locked action, and whether its record is staged.
+/// The hash of the locked action, and whether its record is staged.
 pub(super) type LockProgress = (ActionHash, bool);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Phase {
-    /// The open proposal is resent on its schedule.
+    /// The open proposal is resent on its normal schedule.
     #[default]
     Active,
-    /// It is resent only until it is read back.
+    /// The open proposal is resent only until it has been read back from the topic.
     UntilEcho,
-    /// As `UntilEcho`, and the messages that a restart sends again were not sent. They were about this lock.
+    /// Like `UntilEcho`, but the messages about this lock that are normally resent after a restart have also
+    /// been withheld.
     Withholding(LockProgress),
 }
 
@@ -27,24 +28,25 @@ pub(super) enum Resumption {
     Nothing,
     /// Set the resend timer.
     Wait,
-    /// Send the local signature, vote and proposal again.
+    /// Resend the local signature, vote and proposal.
     Repeat,
 }
 
-/// Whether one conversation resends its messages. `sleeps` says whether the local agent is a program that starts anew for
-/// each piece of work.
+/// Tracks whether one conversation's resends are active or suppressed. In its methods, `sleeps` indicates
+/// that the local agent starts afresh for each piece of work.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ResendState {
     phase: Phase,
 }
 
 impl ResendState {
-    /// Notes that a proposal was opened.
+    /// Records that a proposal was opened.
     pub(super) fn on_proposed(&mut self, sleeps: bool) {
         self.phase = if sleeps { Phase::UntilEcho } else { Phase::Active };
     }
 
-    /// Notes that a restart found a lock. A program that sleeps has sent nothing about it, and any other agent one copy.
+    /// Records that an action was already locked at startup. Since then, a sleeping agent has resent nothing
+    /// about it, and any other agent has resent its messages once.
     pub(super) fn on_restart(&mut self, found: LockProgress, sleeps: bool) {
         self.phase = if sleeps {
             Phase::Withholding(found)
@@ -53,12 +55,13 @@ impl ResendState {
         };
     }
 
-    /// Whether the resend timer may send the open proposal again.
+    /// Returns whether the resend timer may send the open proposal again.
     pub(super) fn allows_resend(&self, is_read_back: bool) -> bool {
         !is_read_back || self.phase == Phase::Active
     }
 
-    /// Resumes resends, because another member is online. What was withheld is needless once the action has moved on.
+    /// Resumes resends, because another member is online. Withheld messages are no longer needed if the
+    /// locked action has progressed in the meantime.
     pub(super) fn resume(&mut self, lock_progress: Option<LockProgress>) -> Resumption {
         match std::mem::take(&mut self.phase) {
             Phase::Active => Resumption::Nothing,
@@ -67,7 +70,8 @@ impl ResendState {
         }
     }
 
-    /// Decides whether a new local post brings a copy of the open proposal. The earlier invitations may have expired.
+    /// Returns whether a new local post should trigger a resend of the withheld open proposal. The resend
+    /// matters because the earlier invitations may have expired.
     pub(super) fn on_post(&mut self) -> bool {
         let is_withheld = matches!(self.phase, Phase::Withholding(_));
         if is_withheld {

@@ -1,6 +1,8 @@
-//! Decides when the owner learns of a stall or of a recovery's progress. This has no effect on the protocol.
+//! Decides when to tell the host application about a stall or the progress of a recovery. This has no effect
+//! on the protocol.
 //!
-//! The protocol never replaces a stalled proposal, so the owner needs to know which members are missing.
+//! The protocol never replaces a stalled proposal, so the host application needs to know which members it is
+//! waiting for.
 
 use crate::engine::io::timing::STALL_WAIT_MS;
 use crate::engine::io::{Effect, RecoveryState, Stall, StepBuilder, TimerId};
@@ -13,24 +15,26 @@ pub(super) enum Wait {
     /// Not waiting, or recovering with retries left.
     #[default]
     Not,
-    /// The local proposal or a locked action is open, or a local post waits for another member's, at this position.
+    /// At this position, the local proposal or a locked action is in progress, or a local post is waiting for
+    /// another member's post.
     Open(Position, Option<ActionHash>),
     /// Recovering, with no retries left.
     Paused,
 }
 
-/// A conversation's last reported state.
+/// The stall and recovery state last reported for a conversation.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reported {
     wait: Wait,
-    /// The wait has lasted for [`STALL_WAIT_MS`].
+    /// Whether the current wait has lasted for [`STALL_WAIT_MS`].
     lasts: bool,
     stall: Option<Stall>,
     recovery: Option<RecoveryState>,
 }
 
 impl Reported {
-    /// Takes what the conversation waits for now, and times it. Returns whether that counts as a stall.
+    /// Records what the conversation is currently waiting for, resetting the stall timer if that has changed.
+    /// Returns whether the wait counts as a stall.
     pub(super) fn on_wait(&mut self, wait: Wait, id: ConversationId, builder: &mut StepBuilder<'_>) -> bool {
         if wait != self.wait {
             match (self.wait, wait) {

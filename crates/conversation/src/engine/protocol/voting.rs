@@ -1,7 +1,9 @@
-//! Decides which action is locked at the head ("Proposal ordering and recovery identity"). Start at `on_proposal`.
+//! Decides which action is locked at the head ("Proposal ordering and recovery identity"). Start at
+//! `on_proposal`.
 //!
-//! A member locks and signs the first valid proposal at each head, and signs no other one there. Only an action that a
-//! quorum signed can take the lock away, and only until the member has staged its own.
+//! A member locks and signs the first valid proposal at each head, and signs no other proposal at that head.
+//! The lock can only be superseded by an action that a quorum has signed, and only until the member has
+//! staged the action it locked.
 
 use super::chain::Chain;
 use super::durability::ActionProgress;
@@ -14,21 +16,22 @@ use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
 #[derive(Clone, Debug, Default)]
 enum Phase {
-    /// The next valid proposal gets the lock.
+    /// Nothing is locked, so the next valid proposal takes the lock.
     #[default]
     Open,
-    /// This action has the lock. It is the only uncertified action in memory.
+    /// This action holds the lock. It is the only uncertified action kept in memory.
     Locked(Box<ActionProgress>),
 }
 
-/// The local agent's lock at the head.
+/// The local agent's proposal lock: which action, if any, it has chosen to follow the conversation's head.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Voting {
     phase: Phase,
 }
 
 impl Voting {
-    /// Starts with a lock that is stored already, or together with its conversation.
+    /// Creates the state with `action` locked. The lock must already be stored, or be stored together with
+    /// its conversation.
     pub(super) fn locked_on(action: ActionProgress) -> Self {
         Voting {
             phase: Phase::Locked(Box::new(action)),
@@ -63,9 +66,10 @@ impl Voting {
         }
     }
 
-    /// Locks an action whose certificate is complete, and adds its signatures. The local agent does not sign it.
+    /// Locks an action that a quorum has already signed, and adds those signatures. The local agent does not
+    /// sign it.
     ///
-    /// Returns [`Ignored::Duplicate`] if the record is staged and no signature is new.
+    /// Returns [`Ignored::Duplicate`] if the record is already staged and none of the signatures is new.
     pub(super) fn on_certificate(
         &mut self,
         record: &VerifiedRecordCore,
@@ -80,7 +84,8 @@ impl Voting {
         match &self.phase {
             Phase::Open => self.lock(record.clone(), builder),
             Phase::Locked(locked) if locked.record().action_hash() == record.action_hash() => {}
-            // Every member signs a GENESIS, so none competes with the one that the local agent locked.
+            // A GENESIS needs every member's signature, so no other can compete with the one that the local
+            // agent locked.
             Phase::Locked(_) if chain.is_empty() => return Err(Ignored::Locked),
             Phase::Locked(locked) if locked.is_staged() => return Err(Ignored::LockedAndStaged),
             Phase::Locked(loser) => {
@@ -106,7 +111,7 @@ impl Voting {
         self.phase = Phase::Locked(Box::new(action));
     }
 
-    /// Gives up the lock, because its action is certified or the anchor changed. Returns the action.
+    /// Releases the lock and returns its action. Called when the action is certified or the anchor changes.
     pub(super) fn release(&mut self) -> Option<ActionProgress> {
         match std::mem::take(&mut self.phase) {
             Phase::Open => None,
@@ -114,7 +119,7 @@ impl Voting {
         }
     }
 
-    /// Whether a proposal of this action could still win signatures that it needs.
+    /// Returns whether proposing this action could still collect signatures that it needs.
     pub(super) fn needs_proposal(&self, action_hash: &ActionHash, membership: &Membership) -> bool {
         self.locked().is_none_or(|locked| {
             locked.record().action_hash() == action_hash
@@ -141,17 +146,19 @@ impl Voting {
         }
     }
 
-    /// The locked action, if its record is staged. The specification calls it the head's *staged successor*.
+    /// Returns the locked action if its record is staged. The specification calls this the head's *staged
+    /// successor*.
     pub(super) fn staged(&self) -> Option<&ActionProgress> {
         self.locked().filter(|locked| locked.is_staged())
     }
 
-    /// The locked action, if a statement is about it.
+    /// Returns the locked action if `subject`, the subject of a signature or vote, refers to it.
     pub(super) fn named_by(&mut self, subject: &Subject) -> Option<&mut ActionProgress> {
         self.locked_mut().filter(|locked| locked.is_named_by(subject))
     }
 
-    /// The lock, as the transitions of a re-anchor name it.
+    /// Returns the hashes that identify the lock in a re-anchor's store transitions, or `None` if nothing is
+    /// locked.
     pub(super) fn head_lock(&self) -> Option<HeadLock> {
         self.locked().map(|locked| HeadLock {
             action_hash: *locked.record().action_hash(),
@@ -160,7 +167,8 @@ impl Voting {
     }
 }
 
-/// Stores that the lock moves to a record that a quorum signed, in one transition with the whole certificate.
+/// Moves the lock from `loser` to a record that a quorum has signed, storing the new lock and its whole
+/// certificate in one transition.
 fn supersede(
     loser: &ActionProgress,
     record: &VerifiedRecordCore,

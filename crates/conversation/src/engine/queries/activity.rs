@@ -1,24 +1,26 @@
-//! Tells the shell whether the engine has work left, so that a page or a program knows when it may leave.
+//! Reports whether the engine has outstanding work, so that a page or program knows when it is safe to exit.
 
 use crate::engine::Engine;
 use crate::engine::io::Feed;
 use crate::engine::topics::Watched;
 use crate::values::{ConversationId, PostId};
 
-/// The state of the invitation feed, or of one conversation and its feed.
+/// The activity status of the invitation feed, or of one conversation and its feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Activity {
-    /// The feed.
+    /// The feed that this status describes.
     pub feed: Feed,
-    /// Whether strangers write to it. They can keep it busy for ever.
+    /// Whether strangers write to the feed, in which case they can keep it busy indefinitely.
     pub is_strangers: bool,
-    /// Whether the engine has work here that needs no other member: something to send, or envelopes that wait. A post
-    /// that waits for signatures or for the end of a recovery is no such work.
+    /// Whether the engine has work for this feed that does not depend on other members: something to send, or
+    /// envelopes still to process. A post that is waiting for signatures or for a recovery to finish does not
+    /// count.
     pub is_busy: bool,
 }
 
 impl Engine {
-    /// Lists the activity of every feed. The shell knows itself whether a feed is read to its end.
+    /// Returns the activity status of every feed. Whether a feed has been read to the end is not included,
+    /// because the shell tracks that itself.
     pub fn activity(&self) -> impl Iterator<Item = Activity> {
         let invitations = Activity {
             feed: Feed::Invitations,
@@ -32,26 +34,27 @@ impl Engine {
         }))
     }
 
-    /// Whether an endpoint that closed now would leave something unsent.
+    /// Returns whether closing the endpoint now would leave anything unsent.
     ///
-    /// An empty outbox does not show that. A post that is stored before the Router is reached has no envelope yet, and
-    /// invitations never pass through the outbox.
+    /// Checking for an empty outbox is not enough: a post stored before the Router is reached has no envelope
+    /// yet, and invitations bypass the outbox.
     pub fn has_unsent(&self) -> bool {
         self.topics
             .iter()
             .any(|watched| self.has_unqueued(watched) || self.shared.outbox().pending(&watched.id()) > 0)
     }
 
-    /// Like [`has_unsent`](Self::has_unsent), but ignores the messages that a recovery holds back, because that recovery may
-    /// wait for a member who never returns.
+    /// Like [`has_unsent`](Self::has_unsent), but ignores messages held back by a recovery, which may be
+    /// waiting for a member that never returns.
     pub fn has_sendable(&self) -> bool {
         self.topics.iter().any(|watched| self.is_sending(watched))
     }
 
-    /// Returns the local post that has been proposed, but whose author's signature the Router has not confirmed yet.
+    /// Returns the local post that has been proposed but whose author signature the Router has not yet
+    /// acknowledged, if any.
     ///
-    /// The other members lock a proposal as soon as they read it, and no quorum is valid without its author. If the local
-    /// agent leaves in this state, the conversation therefore stops until it returns.
+    /// The other members lock a proposal as soon as they read it, and a quorum must include the author. If
+    /// the local agent goes offline in this state, the conversation therefore stalls until it returns.
     pub fn signing_post(&self, conversation_id: &ConversationId) -> Option<PostId> {
         let conversation = self.conversations.get(conversation_id)?;
         let post = if conversation.awaits_own_proposal() && self.topics.is_read(conversation_id) {
@@ -62,7 +65,8 @@ impl Engine {
         post.map(|post| post.post_id)
     }
 
-    /// Whether strangers write to a feed.
+    /// Returns whether strangers write to `feed`, which is the case for the invitation feed and for pending
+    /// invitations.
     pub fn is_strangers(&self, feed: Feed) -> bool {
         match feed {
             Feed::Invitations => true,
@@ -74,7 +78,7 @@ impl Engine {
         self.has_unqueued(watched) || self.shared.outbox().is_draining(&watched.id())
     }
 
-    /// Whether a conversation has something to send that is not in the outbox.
+    /// Returns whether a conversation has something to send that is not in the outbox.
     fn has_unqueued(&self, watched: &Watched) -> bool {
         let id = watched.id();
         let has_work = self.conversations.get(&id).is_some_and(|conversation| {
@@ -88,7 +92,8 @@ impl Engine {
         watched.is_read() && watched.keys().is_some() && self.is_throttled(Feed::Conversation(watched.id()))
     }
 
-    /// Whether a feed that should be read waits in the backlog or for its budget.
+    /// Returns whether a feed that should be read is being held back, either in the backlog or by its
+    /// download budget.
     fn is_throttled(&self, feed: Feed) -> bool {
         self.reading(feed).is_none() || self.feeds.is_waiting(feed)
     }

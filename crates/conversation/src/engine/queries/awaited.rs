@@ -1,5 +1,5 @@
-//! Decides whom a conversation awaits. An app shows these names as the cause of a delay, so a member that only waits its
-//! turn is not among them. Start at `Engine::awaited`.
+//! Determines which members a conversation is waiting for. Apps show these members as the cause of a delay,
+//! so a member that is merely waiting its turn is excluded. Start at `Engine::awaited`.
 
 use conclave_crypto::AgentId;
 
@@ -7,24 +7,26 @@ use crate::engine::Engine;
 use crate::engine::io::WaitingFor;
 use crate::values::{ConversationId, PostIntent, PostIntentHash};
 
-/// The members that must take a conversation's next step, as far as the local agent has read.
+/// The members that must take a conversation's next step, based on what the local agent has read so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Awaited {
-    /// The step.
+    /// The step that the conversation is waiting for.
     pub waiting_for: WaitingFor,
-    /// Never empty, and never with the local agent. A quorum may not need all of them.
+    /// The members being waited for. Never empty, and never includes the local agent. A quorum may not need
+    /// all of them.
     pub members: Vec<AgentId>,
-    /// The posts whose turn it is: the locked one, or the oldest announced one of each of `members`. Empty during a
-    /// recovery, and until the conversation has a topic.
+    /// The posts that are next in line: the locked post, or the oldest announced post by each of `members`.
+    /// Empty during a recovery and until the conversation has a topic.
     pub posts: Vec<PostIntentHash>,
 }
 
 impl Engine {
-    /// Returns whom a conversation awaits now. Unlike [`stall`](Self::stall), this also covers an announced post that no
-    /// local post waits for.
+    /// Returns the members that a conversation is currently waiting for. Unlike [`stall`](Self::stall), this
+    /// also covers an announced post that is not holding up any local post.
     pub fn awaited(&self, id: &ConversationId) -> Option<Awaited> {
         let conversation = self.conversations.get(id)?;
-        // The others may have done their part, in envelopes that the local agent has not read.
+        // Blame nobody here: the other members may have responded in envelopes that the local agent has not
+        // read yet.
         if !self.topics.is_read(id) || conversation.awaits_own_proposal() {
             return None;
         }
@@ -32,7 +34,8 @@ impl Engine {
         let (waiting_for, mut members) = match conversation.stall(&self.shared) {
             Some(stall) => (stall.waiting_for, stall.members),
             None => {
-                // By the order rule, the later authors may be waiting for the first.
+                // Later authors may be waiting for the first, because a post is held back until the posts
+                // that its author had seen are certified (the order rule in `notices`).
                 if conversation.membership().needs_everybody() {
                     announced.truncate(1);
                 }
@@ -54,7 +57,7 @@ impl Engine {
         })
     }
 
-    /// Each author's oldest announced post, in the order in which this store met them.
+    /// Returns each author's oldest announced post, in the order in which this store first saw them.
     fn oldest_announced(&self, id: &ConversationId) -> Vec<&PostIntent> {
         let mut oldest: Vec<&PostIntent> = Vec::new();
         for open in self.open_posts(id) {

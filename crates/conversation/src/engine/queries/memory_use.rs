@@ -1,39 +1,40 @@
-//! Reports the memory used because of other agents' messages, and the work done, so that operators and tests can check the limits.
+//! Reports how much memory other agents' messages take up and how much work the engine has done, so that
+//! operators and tests can check the limits.
 
 use crate::engine::Engine;
 
-/// Counts of the items in memory because of other agents' messages, excluding certified history.
+/// Counts of the items held in memory as a result of other agents' messages, excluding certified history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemoryUse {
-    /// Strangers' invitations for which nothing is signed.
+    /// The number of invitations from strangers in which the local agent has signed nothing.
     pub watched: usize,
-    /// Strangers' conversations in which a post is signed.
+    /// The number of conversations started by strangers in which the local agent has signed a post.
     pub unasked: usize,
-    /// Bytes of strangers' envelopes that wait in the backlog.
+    /// The total size in bytes of strangers' envelopes queued in the backlog.
     pub backlog_bytes: usize,
-    /// Actions with their signatures and votes.
+    /// The number of actions held in memory with their signatures and votes.
     pub actions: usize,
-    /// Votes and proposals that recovering conversations keep for later.
+    /// The number of votes and proposals buffered by recovering conversations.
     pub buffered: usize,
-    /// Envelopes in the outbox.
+    /// The number of envelopes in the outbox.
     pub envelopes: usize,
-    /// Catch-up answers that wait for a store read, each with its request.
+    /// The number of catch-up responses waiting for a store read, each of which holds its request.
     pub answers: usize,
-    /// Statements cached as verified.
+    /// The number of signatures and votes cached as verified.
     pub remembered: usize,
 }
 
-/// Counts of expensive work since the engine opened.
+/// Counts of the expensive operations performed since the engine was opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Work {
-    /// Decisions whether a conversation is read.
+    /// The number of times the engine has evaluated whether to read a conversation.
     pub verdicts: u64,
-    /// Attempts to open and verify an outer message.
+    /// The number of attempts to decrypt and verify an outer message.
     pub opened: u64,
 }
 
 impl Engine {
-    /// Returns the work done so far.
+    /// Returns counts of the expensive operations performed so far.
     pub fn work(&self) -> Work {
         Work {
             verdicts: self.contacts.verdicts(),

@@ -1,4 +1,4 @@
-//! Answers the shell's questions, each from the part that knows. None of them makes a step.
+//! Answers the shell's queries by delegating to the relevant part of the engine. No query produces a step.
 
 mod activity;
 mod awaited;
@@ -35,14 +35,15 @@ impl Engine {
         self.conversations.get(conversation_id).map(Conversation::view)
     }
 
-    /// The local agent's posts that are stored but not yet certified, oldest first.
+    /// Returns the local agent's posts that are stored but not yet certified, oldest first.
     pub fn unfinished_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = &PostIntent> {
         let conversation = self.conversations.get(conversation_id);
         conversation.into_iter().flat_map(Conversation::unfinished_posts)
     }
 
-    /// The posts of all members that are announced and not certified, in the order in which this store met them. Those
-    /// of a blocked author are left out: it may never propose them, and they would then show for ever.
+    /// Returns every member's posts that are announced but not yet certified, in the order in which this
+    /// store first saw them. Posts by blocked authors are omitted, because the author might never propose
+    /// them and they would then be shown forever.
     pub fn open_posts(&self, conversation_id: &ConversationId) -> impl Iterator<Item = OpenPost<'_>> {
         let conversation = self.conversations.get(conversation_id).into_iter();
         conversation
@@ -50,19 +51,21 @@ impl Engine {
             .filter(|open| self.standing(&open.intent.author_agent_id) != Standing::Blocked)
     }
 
-    /// The local post that was sent to a conversation under this key, certified or not.
+    /// Returns the id of the local post, certified or not, that was sent to a conversation with the
+    /// idempotency key `key`.
     pub fn post_with_key(&self, conversation_id: &ConversationId, key: &SendKey) -> Option<PostId> {
         Some(self.conversations.get(conversation_id)?.keyed_post(key)?.post_id)
     }
 
-    /// The hash of a local post, certified or not.
+    /// Returns the hash of a local post, whether or not it is certified.
     pub fn own_post_hash(&self, conversation_id: &ConversationId, post_id: PostId) -> Option<PostIntentHash> {
         let conversation = self.conversations.get(conversation_id)?;
         let certified = conversation.hash_of(self.shared.local_id(), post_id);
         certified.or_else(|| conversation.unfinished_post(post_id).map(PostIntent::hash))
     }
 
-    /// Returns one of a conversation's last few records, with all its signatures and votes so far. Older ones are only in the store.
+    /// Returns one of a conversation's most recent records, with all the signatures and votes received so
+    /// far. Older records must be read from the store.
     pub fn recent_record(&self, conversation_id: &ConversationId, ordinal: u64) -> Option<CertifiedRecord> {
         self.conversations.get(conversation_id)?.recent_record(ordinal)
     }
@@ -72,9 +75,11 @@ impl Engine {
         self.conversations.get(conversation_id)?.locked_post()
     }
 
-    /// Returns the messages and members that a conversation waits for now, or `None` if it is idle.
+    /// Returns which messages a conversation is currently waiting for and from which members, or `None` if it
+    /// is idle.
     ///
-    /// Waiting is normal while a post is in progress. [`Effect::Stalled`](crate::engine::Effect::Stalled) reports a wait that lasts too long.
+    /// Waiting is normal while a post is in progress. [`Effect::Stalled`](crate::engine::Effect::Stalled)
+    /// reports a wait that lasts too long.
     pub fn stall(&self, conversation_id: &ConversationId) -> Option<Stall> {
         self.conversations.get(conversation_id)?.stall(&self.shared)
     }
@@ -86,32 +91,35 @@ impl Engine {
             .recovery_state(&self.shared)
     }
 
-    /// The Router instance the transport reported last.
+    /// Returns the Router instance most recently reported by the transport.
     pub fn router_instance(&self) -> Option<RouterInstanceId> {
         self.shared.instance()
     }
 
-    /// The membership of a stored conversation, a pending invitation, or the direct conversation with a contact.
+    /// Returns the membership of a stored conversation, a pending invitation or the direct conversation with
+    /// a contact.
     pub fn membership(&self, conversation_id: &ConversationId) -> Option<&Membership> {
         self.topics.get(conversation_id).map(Watched::membership)
     }
 
-    /// A conversation's topic and keys, once the engine has its secret.
+    /// Returns a conversation's topic and keys, or `None` until the engine has the conversation's secret.
     pub fn topic_keys(&self, conversation_id: &ConversationId) -> Option<&TopicKeys> {
         self.topics.get(conversation_id)?.keys()
     }
 
-    /// The number of the [`Effect::Watch`](crate::engine::Effect::Watch) that is in force for a feed, if the feed is read.
+    /// Returns the number that identifies a feed's current [`Effect::Watch`](crate::engine::Effect::Watch),
+    /// or `None` if the feed is not being read.
     pub fn reading(&self, feed: Feed) -> Option<u64> {
         self.feeds.reading(feed)
     }
 
-    /// The owner's relation to an agent.
+    /// Returns whether the host treats `agent` as known, blocked or a stranger.
     pub fn standing(&self, agent: &AgentId) -> Standing {
         self.contacts.standing(agent)
     }
 
-    /// Returns every known or blocked agent that shares an entry with the local one. An agent may come twice.
+    /// Returns the standing of every known or blocked agent that shares a conversation or invitation with the
+    /// local agent, or is one of its contacts. An agent may appear twice.
     pub fn standings(&self) -> Vec<(AgentId, Standing)> {
         let mut standings = Vec::new();
         for view in self.contacts() {
@@ -126,25 +134,26 @@ impl Engine {
         standings
     }
 
-    /// Returns the strangers' conversations, sorted by id.
+    /// Returns the pending invitations (conversations started by strangers), sorted by id.
     pub fn pending_invitations(&self) -> impl Iterator<Item = PendingInvitation<'_>> {
         self.topics.iter().filter_map(PendingInvitation::of)
     }
 
-    /// Returns the known and the blocked agents.
+    /// Returns the contacts: the agents that are known or blocked.
     pub fn contacts(&self) -> impl Iterator<Item = ContactView<'_>> {
         self.topics
             .iter()
             .filter_map(|watched| self.contacts.view(watched))
     }
 
-    /// Returns the topics whose pushes should wake the agent, the most important first.
+    /// Returns the topics whose push notifications should wake the agent, most important first.
     pub fn push_topics(&self, receiver: PushReceiver) -> Vec<PushTopic> {
         self.contacts
             .push_topics(receiver, &self.topics, &self.shared.local().key)
     }
 
-    /// The agent because of whose quota a conversation is not read; see [`Effect::Quota`](crate::engine::Effect::Quota).
+    /// Returns the agent whose exhausted storage quota has stopped the engine from reading a conversation, if
+    /// any. See [`Effect::Quota`](crate::engine::Effect::Quota).
     pub fn used_up_by(&self, conversation_id: &ConversationId) -> Option<AgentId> {
         match self.topics.get(conversation_id)?.verdict()? {
             Verdict::UsedUp(agent) => Some(agent),
@@ -152,15 +161,17 @@ impl Engine {
         }
     }
 
-    /// Returns the first post of a pending invitation, if `data` is the envelope in which its beginner proposes it.
+    /// Returns the first post of a pending invitation, if `data` is the envelope in which the conversation's
+    /// initiator proposes it.
     ///
-    /// The beginner signed the post, but the post is not certified. Nothing is stored or sent.
+    /// The post is signed by the initiator but not certified. Nothing is stored or sent.
     pub fn preview(&self, conversation_id: &ConversationId, data: &[u8]) -> Option<PostIntent> {
         first_post(self.topics.get(conversation_id)?, data, self.shared.local())
     }
 
-    /// Signs a stored conversation's head, and adds the answers to [requests](crate::engine::Input::AskForHeads) that were made at
-    /// or after `since_ms`. Both times are in milliseconds since the Unix epoch.
+    /// Signs a stored conversation's head, and returns it along with the other members' responses to
+    /// [head requests](crate::engine::Input::AskForHeads) made at or after `since_ms`. Both times are in
+    /// milliseconds since the Unix epoch.
     pub fn sign_head(&self, id: &ConversationId, since_ms: u64, now_ms: u64) -> Option<SignedHeads> {
         SignedHeads::of(
             self.conversations.get(id)?,
@@ -170,7 +181,8 @@ impl Engine {
         )
     }
 
-    /// Plans a page of at most `items_max` items from `start`. Takes a new snapshot if `snapshot` is `None`.
+    /// Plans the store reads for a page of history with at most `items_max` items from `start`. Takes a new
+    /// snapshot if `snapshot` is `None`.
     ///
     /// # Errors
     /// [`HistoryError`] if the conversation, the start or the snapshot is unknown.
@@ -188,16 +200,18 @@ impl Engine {
         HistoryPlan::new(conversation, snapshot, start, items_max)
     }
 
-    /// Builds and verifies a page from the results of the plan's [reads](HistoryPlan::reads). Ignores extra rows.
+    /// Builds and verifies a page of history from the results of the plan's [reads](HistoryPlan::reads).
+    /// Extra rows are ignored.
     ///
     /// # Errors
-    /// [`Corruption`] for the first row that is inconsistent or does not verify.
+    /// [`Corruption`] for the first row that is inconsistent or fails verification.
     pub fn read_history(&mut self, plan: HistoryPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
         plan.read(rows, &self.conversations, &mut self.shared.trust())
     }
 
-    /// Whether an envelope is an invitation with a card that no trusted key has signed. The engine would drop it, so a
-    /// shell that is fetching keys should finish first. This costs as much as handling the invitation, and is not paced.
+    /// Returns whether an envelope is an invitation containing an agent card that no trusted Registry key has
+    /// signed. The engine would drop such an invitation, so a shell that is fetching keys should finish doing
+    /// so before delivering it. The check costs as much as handling the invitation, and is not rate limited.
     pub fn may_need_new_key(&self, delivered: &Delivered) -> bool {
         self.invitation_in(delivered)
             .is_some_and(|invitation| has_unknown_signer(&invitation, self.shared.local()))

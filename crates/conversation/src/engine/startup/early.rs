@@ -1,7 +1,8 @@
-//! Reads posts from a store whose check has not ended, so that a page can show them at once (decision 0086). Start at
-//! `EarlyReader`.
+//! Reads posts from a store that is still being verified, so that a web page can show them immediately
+//! (decision 0086). Start at `EarlyReader`.
 //!
-//! It verifies all that it returns, and can neither sign nor store. Its cost does not depend on the number of posts.
+//! The reader verifies everything it returns, and can neither sign nor write. Its cost is independent of the
+//! number of stored posts.
 
 use std::ops::Range;
 
@@ -21,7 +22,7 @@ use crate::store::rows::{
 use crate::store::{Key, Read, Row, Snapshot};
 use crate::values::ConversationId;
 
-/// Builds an [`EarlyReader`], one conversation at a time, so that the caller can pause in between.
+/// Builds an [`EarlyReader`] one conversation at a time, so that the caller can yield between conversations.
 pub struct EarlyStart<'a> {
     rows: &'a Snapshot,
     local: Local,
@@ -30,14 +31,15 @@ pub struct EarlyStart<'a> {
 }
 
 impl<'a> EarlyStart<'a> {
-    /// `rows` are those of [`Startup::begin`](super::Startup::begin), which must have accepted them.
+    /// Starts building the reader. `rows` must already have been accepted by
+    /// [`Startup::begin`](super::Startup::begin).
     ///
     /// # Errors
-    /// If an entry's row is malformed.
+    /// Fails if a `WatchedConversationRow` is malformed.
     pub fn begin(local: Local, rows: &'a Snapshot) -> Result<Self, Corruption> {
         let entries = rows.rows::<WatchedConversationRow>()?.into_iter();
         let (mut chosen, mut undecided): (Vec<_>, Vec<_>) = entries.partition(|row| row.is_decided());
-        // An invitation that is not stored has no post.
+        // Skip invitations without a stored conversation, which have no posts.
         undecided.retain(|row| row.canonical_membership.is_none());
         conclave_crypto::sort::by_key(&mut undecided, |row| row.watch_sequence);
         chosen.extend(undecided.into_iter().take(EARLY_UNDECIDED_MAX));
@@ -49,10 +51,10 @@ impl<'a> EarlyStart<'a> {
         })
     }
 
-    /// Verifies the members of one more conversation or contact. Returns true when none is left.
+    /// Verifies the membership of one more conversation or contact. Returns `true` once none is left.
     ///
     /// # Errors
-    /// If they do not verify.
+    /// Fails if the membership is invalid.
     pub fn advance(&mut self) -> Result<bool, Corruption> {
         let Some(mut row) = self.unloaded.next() else {
             return Ok(true);
@@ -75,10 +77,10 @@ impl<'a> EarlyStart<'a> {
         Ok(false)
     }
 
-    /// Verifies the remaining members, and returns the reader.
+    /// Verifies the remaining memberships and returns the reader.
     ///
     /// # Errors
-    /// As [`advance`](Self::advance), or if a conversation's state is malformed.
+    /// Fails like [`advance`](Self::advance), or if a conversation's state row is malformed.
     pub fn finish(mut self) -> Result<EarlyReader, Corruption> {
         while !self.advance()? {}
         let topics = Topics::new(self.entries, 0);
@@ -97,16 +99,16 @@ impl<'a> EarlyStart<'a> {
     }
 }
 
-/// Reads the certified posts of a store that has no engine yet.
+/// Reads certified posts from a store before its engine has started.
 ///
-/// It leaves out the conversations of strangers and of blocked agents, because a page shows those differently.
+/// Conversations with strangers and blocked agents are omitted, because the UI displays those differently.
 pub struct EarlyReader {
     local: Local,
     memory: EvidenceMemory,
     conversations: LiteMap<ConversationId, (Membership, ConversationStateRow)>,
 }
 
-/// The records of an early page.
+/// The range of records that an `EarlyReader` will read for one page of history.
 #[derive(Clone, Debug)]
 pub struct EarlyPlan {
     conversation_id: ConversationId,
@@ -114,7 +116,7 @@ pub struct EarlyPlan {
 }
 
 impl EarlyPlan {
-    /// The store reads that the page needs.
+    /// Returns the store reads needed for this page of history.
     pub fn reads(&self) -> Vec<Read> {
         let id = self.conversation_id;
         let record = |ordinal| Read::Row(CertifiedRecordRow::TABLE, CertifiedRecordRow::key_of(id, ordinal));
@@ -124,13 +126,15 @@ impl EarlyPlan {
 }
 
 impl EarlyReader {
-    /// Each conversation that can be read, with the number of posts that its stored head claims.
+    /// Returns the membership of each readable conversation, with its number of posts according to the stored
+    /// head.
     pub fn conversations(&self) -> impl Iterator<Item = (&Membership, u64)> {
         let conversations = self.conversations.values();
         conversations.map(|(membership, state)| (membership, state.records().unwrap_or_default()))
     }
 
-    /// Plans a page of at most `items_max` records, after the first `after`. Returns `None` for any other conversation.
+    /// Plans a page of at most `items_max` records, skipping the first `after`. Returns `None` if the
+    /// conversation is not one that this reader can read.
     pub fn plan(&self, conversation_id: ConversationId, after: u64, items_max: usize) -> Option<EarlyPlan> {
         let (membership, state) = self.conversations.get(&conversation_id)?;
         let end = after.saturating_add(items_of_a_page(items_max, membership.len()) as u64);
@@ -140,13 +144,15 @@ impl EarlyReader {
         })
     }
 
-    /// Verifies a page from the results of its [reads](EarlyPlan::reads). The page has no re-anchors, and its cursors count none.
+    /// Builds and verifies a page of history from the results of the plan's [reads](EarlyPlan::reads). The
+    /// page omits re-anchors, and its cursors do not count them.
     ///
-    /// Every signature is verified, each record must extend the one before it on the page, and the conversation's last record
-    /// must be its head. Only the store's check proves the positions.
+    /// Every signature is verified, each record must extend the previous record on the page, and the
+    /// conversation's last record must be its head. The records' positions are not proven until the whole
+    /// store has been verified.
     ///
     /// # Errors
-    /// For the first row that is missing or does not verify.
+    /// Fails on the first row that is missing or invalid.
     pub fn read(&mut self, plan: &EarlyPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
         let id = plan.conversation_id;
         let unknown = || Corruption::at(MembershipRow::TABLE, &Key::of(id), "the plan is of another store");

@@ -1,7 +1,8 @@
 //! Verifies a store and builds the engine from it. Start at `Startup`.
 //!
-//! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
-//! The signatures of old records were verified before, so a MAC stands for them (decision 0085).
+//! Every row is verified before use. A single invalid row fails the startup; nothing is repaired, skipped or
+//! deleted. Old records have already had their signatures verified, so they are checked against a MAC instead
+//! (decision 0085).
 
 mod early;
 mod transport;
@@ -35,7 +36,8 @@ pub(super) use self::transport::{load_pending, next_number};
 pub(super) use self::watched::load_watched;
 
 impl Engine {
-    /// Opens an engine from all rows of a store by running [`Startup`] to the end, and its [fallback](Startup::fallback).
+    /// Opens an engine from all the rows of a store by running [`Startup`] to completion, retrying with its
+    /// [fallback](Startup::fallback) if necessary.
     ///
     /// # Errors
     /// [`OpenError`]; see [`Startup::begin`] and [`Startup::finish`].
@@ -56,24 +58,26 @@ impl Engine {
 
 /// Verifies a store one certified record at a time, so that a browser page stays responsive.
 ///
-/// The caller passes each certified record in key order to [`verify_record`](Self::verify_record), and may then drop it. Next
-/// it calls [`advance`](Self::advance) and [`finish`](Self::finish). After an error it tries the [`fallback`](Self::fallback).
+/// Pass each certified record to [`verify_record`](Self::verify_record) in key order; the record can be
+/// dropped afterwards. Then call [`advance`](Self::advance) and [`finish`](Self::finish). After an error,
+/// retry with the [`fallback`](Self::fallback).
 ///
-/// The caller decides when to pause; this type reads no clock. Dropping it has no side effects.
+/// This type reads no clock, so the caller decides when to yield. Dropping it has no side effects.
 pub struct Startup<'a> {
     rows: &'a Snapshot,
     local: Local,
-    /// The engine takes it over, because the newest records are the first that an app reads.
+    /// The cache of verified signatures. It is handed over to the engine, because an app reads the newest
+    /// records first.
     memory: EvidenceMemory,
     identity: IdentityBindingRow,
     posts: LiteMap<ConversationId, Vec<PostIntentRow>>,
     unloaded: std::vec::IntoIter<ConversationId>,
     loading: Option<(Loading, MacCheck)>,
-    /// The MACs that this start has extended or replaced.
+    /// The MACs that this startup has extended or replaced, and that need to be stored.
     new_macs: Vec<KeepMac>,
-    /// The stored page of the latest record, if a lazy engine has made one.
+    /// The stored checkpoint page covering the record verified last, if a lazy engine has written one.
     page: Option<RecordPageRow>,
-    /// The forgotten conversations that have records left.
+    /// The forgotten conversations that still have records to delete.
     deletions: Vec<DeletionRow>,
     completions: Completions,
     conversations: Conversations,
@@ -84,12 +88,13 @@ pub struct Startup<'a> {
 }
 
 impl<'a> Startup<'a> {
-    /// Runs the quick checks: the store's owner, the outbox's versions, and that no row is orphaned. `rows` are the
-    /// [live rows](crate::store::LiveRows); certified records among them are ignored.
+    /// Starts verification with the quick checks: that the store belongs to this agent, that the outbox's
+    /// wire versions are live, and that no row is orphaned. `rows` are the
+    /// [live rows](crate::store::LiveRows); any certified records among them are ignored.
     ///
     /// # Errors
-    /// [`OpenError`] if the key does not match the card, the store belongs to another agent, a pending envelope's
-    /// version is no longer live, or a row belongs to no conversation.
+    /// [`OpenError`] if the key does not match the agent card, the store belongs to another agent, a pending
+    /// envelope's version is no longer live, or a row belongs to no conversation.
     pub fn begin(local: Local, rows: &'a Snapshot) -> Result<Self, OpenError> {
         if local.key.public_key() != local.card.public_key() {
             return Err(OpenError::Identity("the key is not the card's"));
@@ -137,10 +142,11 @@ impl<'a> Startup<'a> {
         })
     }
 
-    /// Returns what to begin again with after `error`, or `None` if the error is final.
+    /// Returns the configuration with which to retry the startup after `error`, or `None` if the error is
+    /// final.
     ///
-    /// Only a start that verifies every signature may refuse a store as corrupt: a MAC that does not match proves nothing,
-    /// and does not say which row has changed.
+    /// Only a startup that verifies every signature may reject a store as corrupt, because a MAC mismatch
+    /// proves nothing and does not identify the row that changed.
     pub fn fallback(local: Local, error: &OpenError) -> Option<Local> {
         (!local.verify_all && matches!(error, OpenError::Corrupt(_))).then_some(Local {
             verify_all: true,
@@ -148,15 +154,17 @@ impl<'a> Startup<'a> {
         })
     }
 
-    /// Returns the number of certified records verified so far, and the total that the conversations' heads claim.
+    /// Returns the number of certified records verified so far, and the total according to the conversations'
+    /// stored heads.
     pub fn progress(&self) -> (u64, u64) {
         (self.verified, self.total)
     }
 
-    /// Verifies the next row of the certified records.
+    /// Verifies the next certified record, given the key and bytes of its row.
     ///
     /// # Errors
-    /// [`OpenError::Corrupt`] for the first row that is inconsistent or does not verify, here or in an earlier conversation.
+    /// [`OpenError::Corrupt`] for the first row that is inconsistent or fails verification, in this
+    /// conversation or an earlier one.
     pub fn verify_record(&mut self, key: &Key, bytes: &[u8]) -> Result<(), OpenError> {
         let row = CertifiedRecordRow::decode(key, bytes)?;
         if !self.skip_if_forgotten(&row) {
@@ -166,7 +174,8 @@ impl<'a> Startup<'a> {
         Ok(())
     }
 
-    /// Returns whether a record only waits to be deleted. Such a record is counted, but not verified.
+    /// Returns whether a record belongs to a forgotten conversation and is awaiting deletion. Such a record
+    /// is counted but not verified.
     fn skip_if_forgotten(&mut self, row: &CertifiedRecordRow) -> bool {
         let has_row =
             |left: &DeletionRow| left.conversation_id == row.conversation_id && row.ordinal < left.records;
@@ -177,7 +186,7 @@ impl<'a> Startup<'a> {
         is_forgotten
     }
 
-    /// Appends a record to its conversation, after finishing the conversations before that one.
+    /// Appends a record to its conversation, after finishing any conversations that precede it in key order.
     fn take_record(&mut self, row: &CertifiedRecordRow) -> Result<(), OpenError> {
         loop {
             if let Some((loading, mac)) = &mut self.loading
@@ -204,7 +213,7 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Finishes the conversation that is being loaded, and begins the next. Returns false if there is none.
+    /// Finishes loading the current conversation and starts the next. Returns `false` if none is left.
     fn next_conversation(&mut self) -> Result<bool, OpenError> {
         let mut trust = Trust::new(&self.local, &mut self.memory);
         if let Some((loading, mac)) = self.loading.take() {
@@ -230,10 +239,11 @@ impl<'a> Startup<'a> {
         Ok(true)
     }
 
-    /// After the last certified record: verifies one more conversation or entry. Returns true when all are verified.
+    /// Verifies one more conversation, pending invitation or contact, and returns `true` once none is left.
+    /// Call this after the last certified record.
     ///
     /// # Errors
-    /// [`OpenError::Corrupt`] for the first row that is inconsistent or does not verify.
+    /// [`OpenError::Corrupt`] for the first row that is inconsistent or fails verification.
     pub fn advance(&mut self) -> Result<bool, OpenError> {
         if self.next_conversation()? {
             return Ok(false);
@@ -244,7 +254,8 @@ impl<'a> Startup<'a> {
         }
     }
 
-    /// Verifies the next entry of a conversation, pending invitation or contact. Returns true if none is left.
+    /// Verifies the next `Watched` entry (a conversation, pending invitation or contact). Returns `true` if
+    /// none is left.
     fn load_entry(&mut self) -> Result<bool, OpenError> {
         let Some(row) = self.unloaded_entries.next() else {
             return match self
@@ -269,11 +280,12 @@ impl<'a> Startup<'a> {
 
     /// Finishes any remaining verification and returns the engine with its first step.
     ///
-    /// The step binds the store to the agent, stores the new MACs and repeats all unacknowledged deliveries in order. The engine sends and
-    /// reads nothing before the first [`Input::RouterInstance`](crate::engine::Input::RouterInstance).
+    /// The step binds the store to the agent, stores the new MACs and repeats all unacknowledged deliveries
+    /// in order. The engine neither sends nor reads anything until the first
+    /// [`Input::RouterInstance`](crate::engine::Input::RouterInstance).
     ///
     /// # Errors
-    /// As `advance`, and [`OpenError::Corrupt`] for an invalid envelope, counter or cursor.
+    /// The same as `advance`, plus [`OpenError::Corrupt`] for an invalid envelope, counter or cursor.
     pub fn finish(mut self, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
         while !self.advance()? {}
         let numbers = load_numbers(self.rows, &self.completions)?;
@@ -281,7 +293,7 @@ impl<'a> Startup<'a> {
         Ok((engine, builder.step))
     }
 
-    /// Builds the engine from what is verified.
+    /// Builds the engine from the state verified so far.
     pub(super) fn build(
         self,
         numbers: Numbers,
@@ -321,7 +333,7 @@ impl<'a> Startup<'a> {
     }
 }
 
-/// The tables whose keys must begin with the id of a stored conversation.
+/// The tables whose keys must start with the id of a stored conversation.
 pub(super) const OF_STORED_CONVERSATIONS: [Table; 7] = [
     Table::ConversationState,
     Table::Anchors,
@@ -332,9 +344,10 @@ pub(super) const OF_STORED_CONVERSATIONS: [Table; 7] = [
     Table::Reanchors,
 ];
 
-/// Checks that every row of those tables belongs to a stored conversation.
+/// Checks that every row of the tables in `OF_STORED_CONVERSATIONS` belongs to one of the stored
+/// conversations `ids`.
 pub(super) fn require_no_orphans(rows: &Snapshot, ids: &[ConversationId]) -> Result<(), Corruption> {
-    // `ids` come from a table in key order, so their texts are sorted.
+    // `ids` were read from a table in key order, so their string forms are sorted.
     let stored: Vec<KeyPart> = ids.iter().map(KeyPart::from).collect();
     for table in OF_STORED_CONVERSATIONS {
         for key in rows.keys(table) {

@@ -12,8 +12,8 @@ use crate::store::rows::{OutboundRow, Sequence, SequenceRow, TombstoneRow};
 use crate::store::{Key, Snapshot, Table};
 use crate::values::{DirectPacket, Plaintext};
 
-/// Checks that every pending envelope's version is still live, because envelopes are never signed again. Call this
-/// first when opening a store, even before a migration.
+/// Checks that the wire version of every pending envelope is still live, because envelopes are never
+/// re-signed. Call this first when opening a store, even before a migration.
 ///
 /// # Errors
 /// [`OpenError::OutboxTooOld`], or [`OpenError::Corrupt`] if a row's version differs from its envelope's.
@@ -40,7 +40,8 @@ fn pending_envelope(row: &OutboundRow) -> Result<EncodedSignedMessage, Corruptio
         .map_err(|error| corrupt(row, error))
 }
 
-/// Verifies the pending envelopes. `admit_outbox` has checked their versions.
+/// Loads the outbox and verifies its pending envelopes. `admit_outbox` must already have checked their
+/// versions.
 pub(super) fn load_outbox(
     rows: &Snapshot,
     local: &Local,
@@ -54,7 +55,8 @@ pub(super) fn load_outbox(
     Ok(outbox)
 }
 
-/// Verifies one pending envelope, and tells its conversation about the plaintext.
+/// Verifies and decrypts one pending envelope, and registers its plaintext with the conversation so that the
+/// message is not queued again.
 pub(crate) fn load_pending(
     row: &OutboundRow,
     local: &Local,
@@ -90,15 +92,16 @@ pub(crate) fn load_pending(
     Ok((message, hinted, purpose))
 }
 
-/// Loads a sequence's next number.
+/// Loads the next value of a stored counter, which is 0 if the counter has no row.
 pub(crate) fn next_number(rows: &Snapshot, sequence: Sequence) -> Result<u64, Corruption> {
     Ok(rows
         .row::<SequenceRow>(&sequence.key())?
         .map_or(0, |row| row.next))
 }
 
-/// Loads the protocol's counters. The posts and deliveries, with those that the tombstones count, must equal their counters. A
-/// store that lost rows no longer knows what it signed.
+/// Loads the protocol's counters, and checks that they match the number of local posts and deliveries in the
+/// store, including those counted by tombstones. A mismatch is corruption, because a store that has lost rows
+/// no longer knows what it signed.
 pub(super) fn load_numbers(rows: &Snapshot, completions: &Completions) -> Result<Numbers, Corruption> {
     let (mut finished, mut delivered) = completions.counts();
     for tombstone in rows.below::<TombstoneRow>(&TombstoneRow::prefix())? {

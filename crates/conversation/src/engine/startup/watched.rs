@@ -9,7 +9,8 @@ use crate::engine::protocol::stored::{Trust, corrupt, load_membership, require};
 use crate::engine::topics::Watched;
 use crate::store::rows::WatchedConversationRow;
 
-/// Verifies one entry, and tells its conversation about the topic. `conversations` are all stored conversations.
+/// Loads and verifies the entry of one conversation, pending invitation or contact, and passes the topic's
+/// state to the conversation if it is stored. `conversations` must contain all stored conversations.
 pub(crate) fn load_watched(
     mut row: WatchedConversationRow,
     conversations: &mut Conversations,

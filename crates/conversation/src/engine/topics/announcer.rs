@@ -1,8 +1,9 @@
-//! Decides when to publish the envelopes that accompany no message: requests for a secret, their answers, repeated
-//! invitations, full notices, signed heads and the host's nudges. Start at `Announcer`.
+//! Decides when to publish *announcements*, the envelopes that accompany no protocol message: requests for a
+//! conversation's secret and their responses, repeated invitations, quota-full notices, signed heads and
+//! nudges requested by the host. Start at `Announcer`.
 //!
-//! They bypass the outbox, because they are due before a conversation is stored or has a topic. Only the fact that they
-//! are due is kept. A failed attempt is repeated with new envelopes.
+//! Announcements bypass the outbox, because they can be due before a conversation is stored or has a topic.
+//! Only the fact that they are due is recorded, so a failed attempt is retried with newly built envelopes.
 
 use super::Topics;
 use super::announcing::Due;
@@ -12,7 +13,7 @@ use crate::engine::io::timing::{RESEND_BASE_MS, RttEstimator, backoff_ms};
 use crate::engine::io::{AttemptId, SendOutcome, StepBuilder, TimerId};
 use crate::values::ConversationId;
 
-/// An announcement that waits for its outcome. A conversation has at most one.
+/// An in-flight announcement (a publish that bypasses the outbox). Each conversation has at most one.
 #[derive(Debug)]
 struct Announcement {
     attempt: AttemptId,
@@ -21,18 +22,21 @@ struct Announcement {
     due: Due,
 }
 
-/// What became of an announcement.
+/// The outcome of an attempt to publish an announcement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Announced {
-    /// The Router answered the attempt that began at `since_ms`. Call [`Watched::on_announced`].
+    /// The Router responded to the attempt that started at `since_ms`. The caller must call
+    /// [`Watched::on_announced`].
     Answered { since_ms: u64 },
-    /// The attempt failed.
+    /// The attempt failed and will be retried.
     Failed,
-    /// The attempt failed again, and the callers of the conversation's posts should stop waiting.
+    /// A request for the secret has failed repeatedly, so callers that are waiting for the conversation's
+    /// posts to be sent should stop waiting.
     DelaysPosts,
 }
 
-/// The announcements that may be due, and those on their way.
+/// Tracks which announcements (publishes that bypass the outbox, such as invitations) may be due and which
+/// are in flight.
 #[derive(Debug, Default)]
 pub(crate) struct Announcer {
     /// Conversations that may have something to announce at the end of the batch.
@@ -41,18 +45,21 @@ pub(crate) struct Announcer {
 }
 
 impl Announcer {
-    /// Looks at a conversation at the end of the batch. Call this when its entry has changed, or its timer has fired.
+    /// Marks a conversation to be checked for due announcements at the end of the batch. Call this when its
+    /// entry changes or its timer fires.
     pub(crate) fn check(&mut self, id: ConversationId) {
         self.to_announce.push(id);
     }
 
-    /// Notes that a conversation's topic is read anew, so that what is due in it leaves soon.
+    /// Records that the engine has started or resumed reading a conversation's topic, and resets the response
+    /// backoff so that due announcements are sent promptly.
     pub(crate) fn on_opened(&mut self, watched: &mut Watched) {
         watched.announcing_mut().restart_answering();
         self.check(watched.id());
     }
 
-    /// Makes it due to publish a message about heads.
+    /// Schedules a message of the head confirmation exchange (a request, marker or signed head) for
+    /// publishing.
     pub(crate) fn send_head_message(&mut self, watched: &mut Watched, message: HeadMessage) {
         watched.announcing_mut().add_head_message(message);
         if !self.to_announce.contains(&watched.id()) {
@@ -60,7 +67,7 @@ impl Announcer {
         }
     }
 
-    /// Makes it due to publish a nudge.
+    /// Schedules a nudge (an empty envelope that wakes sleeping agents) for publishing.
     pub(crate) fn nudge(&mut self, watched: &mut Watched) {
         watched.announcing_mut().nudge();
         self.check(watched.id());
@@ -72,10 +79,11 @@ impl Announcer {
         self.check(watched.id());
     }
 
-    /// Starts asking for a conversation's secret, if it is missing.
+    /// Starts requesting a conversation's secret if it is missing.
     ///
-    /// A stored conversation asks at once, and again on the schedule of proposals. An invited member normally gets the
-    /// secret without asking. It asks once after a delay, because the answer may have overtaken the invitation.
+    /// A stored conversation requests it immediately, and retries on the same schedule as proposals. An
+    /// invited member normally receives the secret without asking, but requests it once after a delay in case
+    /// the secret arrived before the invitation.
     pub(crate) fn seek_secret(
         &mut self,
         watched: &mut Watched,
@@ -94,7 +102,8 @@ impl Announcer {
         }
     }
 
-    /// Handles the resend timer: asks again for a missing secret, unless the answer may still be on its way.
+    /// Handles the resend timer by requesting a missing secret again, unless the response to the last request
+    /// may still be in flight.
     pub(crate) fn ask_again(
         &mut self,
         watched: &mut Watched,
@@ -119,34 +128,36 @@ impl Announcer {
         }
     }
 
-    /// Forgets a conversation that is unloaded, and ignores the outcome of its announcement.
+    /// Drops an unloaded conversation's in-flight announcement, so that its outcome is ignored.
     pub(crate) fn remove(&mut self, id: &ConversationId) {
         self.announcements.retain(|sent| sent.conversation_id != *id);
     }
 
-    /// Returns the conversations that may have something to announce since the last call.
+    /// Returns and clears the list of conversations that may have something to announce.
     pub(crate) fn take_to_announce(&mut self) -> Vec<ConversationId> {
         std::mem::take(&mut self.to_announce)
     }
 
-    /// When a conversation's announcement left, if the Router has not yet answered.
+    /// Returns when a conversation's in-flight announcement was sent, or `None` if none is awaiting the
+    /// Router's response.
     pub(crate) fn unconfirmed_since_ms(&self, id: &ConversationId) -> Option<u64> {
         let sent = self.announcements.iter().find(|sent| sent.conversation_id == *id);
         sent.map(|sent| sent.since_ms)
     }
 
-    /// Whether a conversation has an announcement that is due or on its way.
+    /// Returns whether a conversation has an announcement that is due or in flight.
     pub(crate) fn has_work(&self, watched: &Watched) -> bool {
         self.unconfirmed_since_ms(&watched.id()).is_some() || self.wait_ms(watched, 0).is_some()
     }
 
-    /// How many milliseconds a conversation's next announcement must wait; `None` if none is due, or one is on its way.
+    /// Returns the delay in milliseconds before a conversation's next announcement may be sent, or `None` if
+    /// none is due or one is already in flight.
     pub(crate) fn wait_ms(&self, watched: &Watched, now_ms: u64) -> Option<u64> {
         let wait_ms = watched.announcing().wait_ms(watched.is_read(), now_ms);
         wait_ms.filter(|_| self.unconfirmed_since_ms(&watched.id()).is_none())
     }
 
-    /// Notes that an announcement is on its way.
+    /// Records that an announcement is in flight.
     pub(crate) fn on_sent(
         &mut self,
         conversation_id: ConversationId,
@@ -162,7 +173,8 @@ impl Announcer {
         });
     }
 
-    /// Handles an attempt's outcome, and sets the timer for a retry. Returns `None` if `attempt` is no announcement.
+    /// Handles the outcome of a publish attempt, and schedules a retry if it failed. Returns `None` if
+    /// `attempt` is not an announcement.
     pub(crate) fn on_outcome(
         &mut self,
         attempt: AttemptId,
@@ -176,7 +188,8 @@ impl Announcer {
             .position(|sent| sent.attempt == attempt)?;
         let sent = self.announcements.swap_remove(index);
         let id = sent.conversation_id;
-        // Repeating a refused announcement cannot help, and no promise of the protocol depends on one.
+        // Treat a rejected announcement as done: retrying cannot help, and no protocol guarantee depends on
+        // it.
         if let SendOutcome::Accepted { .. } | SendOutcome::MessageInvalid = outcome {
             self.check(id);
             return Some((

@@ -1,4 +1,5 @@
-//! Keeps what one conversation has to announce, and how often it has asked and answered. Start at `Announcing`.
+//! Tracks what one conversation has to announce, and how often its secret has been requested and sent. Start
+//! at `Announcing`.
 
 use std::mem::discriminant;
 
@@ -10,22 +11,23 @@ use crate::engine::io::timing::{
 };
 use crate::engine::outbox::Purpose;
 
-/// What a conversation has to announce.
+/// The pending contents of a conversation's next announcement (a publish that bypasses the outbox).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Due {
-    /// Ask the first two for the secret. A beginner does so by inviting all members.
+    /// Whether to request the conversation's secret from the first two members, which can compute it. The
+    /// conversation's initiator does so by inviting all members.
     pub(super) ask: bool,
-    /// Re-invite the members that have not signed the first post.
+    /// Whether to re-invite the members that have not signed the first post.
     pub(super) reinvite: bool,
-    /// Name the secret to all members that have not signed.
+    /// Whether to send the conversation's secret to all members that have not signed the first post.
     pub(super) answer_all: bool,
-    /// Name the secret to these members.
+    /// The members that have requested the conversation's secret and are to be sent it.
     pub(super) askers: Vec<AgentId>,
-    /// Tell the members that a quota is used up.
+    /// Whether to notify the members that a storage quota is exhausted.
     pub(super) full_notice: bool,
-    /// Wake the members that are programs.
+    /// Whether to send a nudge, which wakes the members that are sleeping programs.
     pub(super) nudge: bool,
-    /// The newest message of each kind about heads.
+    /// The head confirmation messages to publish. Only the newest of each kind is kept.
     pub(super) head_messages: Vec<HeadMessage>,
 }
 
@@ -65,41 +67,44 @@ impl Due {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Announcing {
     due: Due,
-    /// How often the secret was asked for on the current schedule.
+    /// The number of requests for the secret since the retry schedule was last reset.
     asks: u32,
-    /// When the secret was last asked for.
+    /// When the conversation's secret was last requested.
     asked_ms: Option<u64>,
-    /// All members were just invited without a proposal, so the first proposal needs no invitations.
+    /// Whether all members were just invited without a proposal, so that the first proposal need not include
+    /// invitations.
     has_invited: bool,
-    /// When this engine last invited the members to a first post of the local agent.
+    /// When this engine last sent invitations for a conversation that the local agent is starting.
     invited_ms: Option<u64>,
-    /// How often the secret was named since the topic was opened.
+    /// The number of times the secret has been sent since the engine last started reading the topic.
     answers: u32,
-    /// When the secret was last named.
+    /// When the conversation's secret was last sent to other members.
     answered_ms: Option<u64>,
-    /// Failed attempts in a row.
+    /// The number of consecutive failed attempts.
     failures: u32,
 }
 
 impl Announcing {
-    /// `owes_secret` says whether the secret must still be named to all members that have not signed.
+    /// Creates the initial state. `owes_secret` indicates whether the conversation's secret must still be
+    /// sent to all members that have not signed the first post.
     pub(super) fn new(owes_secret: bool) -> Self {
         let mut announcing = Announcing::default();
         announcing.due.answer_all = owes_secret;
         announcing
     }
 
-    /// Makes it due to name the secret to one member.
+    /// Schedules sending the conversation's secret to `asker`.
     pub(super) fn answer(&mut self, asker: AgentId) {
         self.due.answer(asker);
     }
 
-    /// Makes it due to name the secret to all members that have not signed.
+    /// Schedules sending the conversation's secret to all members that have not signed the first post.
     pub(super) fn answer_all(&mut self) {
         self.due.answer_all = true;
     }
 
-    /// Whether it is due to name the secret to all members that have not signed.
+    /// Returns whether the conversation's secret is due to be sent to all members that have not signed the
+    /// first post.
     pub(super) fn owes_all(&self) -> bool {
         self.due.answer_all
     }
@@ -113,13 +118,13 @@ impl Announcing {
     }
 
     pub(super) fn add_head_message(&mut self, message: HeadMessage) {
-        // A program cannot answer while it sleeps.
+        // A sleeping program has to be woken before it can respond to a request.
         self.due.nudge |= matches!(message, HeadMessage::Request { .. });
         self.due.add_head_message(message);
     }
 
-    /// Makes it due to ask for the secret. Only a conversation that `is_stored` asks again: then this returns how often
-    /// the delay until the next request doubles.
+    /// Schedules a request for the conversation's secret. Returns the backoff exponent for the next retry, or
+    /// `None` if the conversation is not stored or has used up its retries.
     pub(super) fn ask(&mut self, is_stored: bool, now_ms: u64) -> Option<u32> {
         self.due.ask = true;
         self.asked_ms = Some(now_ms);
@@ -134,24 +139,25 @@ impl Announcing {
         self.due.reinvite |= self.invited_ms.is_some_and(is_stale);
     }
 
-    /// When the secret was last asked for.
+    /// Returns when the conversation's secret was last requested.
     pub(super) fn asked_ms(&self) -> Option<u64> {
         self.asked_ms
     }
 
-    /// Begins the schedule of requests for the secret again.
+    /// Resets the retry schedule for requesting the conversation's secret.
     pub(super) fn restart_asking(&mut self) {
         self.asks = 0;
     }
 
-    /// Returns to the shortest interval between two answers.
+    /// Resets the backoff between responses to requests for the secret to its shortest interval.
     pub(super) fn restart_answering(&mut self) {
         self.answers = 0;
     }
 
-    /// How many milliseconds the next announcement must wait; `None` if none is due.
+    /// Returns the delay in milliseconds before the next announcement may be sent, or `None` if none is due.
     pub(super) fn wait_ms(&self, is_read: bool, now_ms: u64) -> Option<u64> {
-        // An invitation that waits gets no answer: it would show that the owner is online.
+        // Don't respond to an invitation that has not been admitted, as that would reveal that the local
+        // agent is online.
         if self.due == Due::default() || !(is_read || self.due.full_notice) {
             return None;
         }
@@ -161,7 +167,8 @@ impl Announcing {
         }))
     }
 
-    /// Takes what is due, to publish it now. `asking_invites` says whether a request for the secret invites all members.
+    /// Returns and clears what is due, for publishing now. `asking_invites` indicates whether a request for
+    /// the secret also invites all members.
     pub(super) fn take_due(&mut self, asking_invites: bool, now_ms: u64) -> Due {
         let due = std::mem::take(&mut self.due);
         if due.names_secret() {
@@ -175,12 +182,14 @@ impl Announcing {
         due
     }
 
-    /// Whether all members were just invited, so that the next bundle needs no invitations.
+    /// Returns whether all members were just invited, so that the next bundle of outbox messages need not
+    /// include invitations.
     pub(super) fn has_invited(&self) -> bool {
         self.has_invited
     }
 
-    /// Notes that a bundle was made, whose first message has this `purpose`.
+    /// Records that a bundle of outbox messages was built for publishing. `purpose` is that of its first
+    /// message.
     pub(super) fn on_bundled(&mut self, purpose: Purpose, now_ms: u64) {
         self.has_invited = false;
         if purpose == Purpose::Genesis {
@@ -192,7 +201,7 @@ impl Announcing {
         self.failures = 0;
     }
 
-    /// Makes a failed announcement due again.
+    /// Reschedules the contents of a failed announcement, and returns when to retry.
     pub(super) fn on_failure(&mut self, due: Due, randomness: &mut dyn Randomness) -> Retry {
         let delays_posts = due.ask;
         let delay_ms = reconnect_delay(self.failures, randomness);
@@ -205,9 +214,10 @@ impl Announcing {
     }
 }
 
-/// The plan after a failed announcement.
+/// How to retry a failed announcement.
 pub(super) struct Retry {
     pub(super) delay_ms: u64,
-    /// Whether posts wait for the announcement, and it has failed so often that their callers should stop waiting.
+    /// Whether the announcement is holding up posts and has failed so often that their callers should stop
+    /// waiting.
     pub(super) delays_posts: bool,
 }

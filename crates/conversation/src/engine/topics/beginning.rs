@@ -1,9 +1,10 @@
-//! Brings all members onto one topic before a conversation begins (decision 0023).
+//! Gets all members onto the same topic before a conversation starts (decision 0023).
 //!
-//! A member outside the first two uses the latest secret that one of them named, until it signs a GENESIS. In a group
-//! that can bear a faulty member, each member also signs its topic, and nobody stages a GENESIS without all these
-//! signatures. Otherwise one of the first two could name another secret to Carol, carry the messages between the two
-//! topics until the group has begun, and then cut Carol off for good.
+//! The *first two* members (those with the lowest ids) compute the conversation's secret. Every other member
+//! uses the latest secret that either of them sent it, until it signs a GENESIS. In a group large enough to
+//! tolerate a faulty member, each member also signs its topic, and no member stages a GENESIS without all of
+//! these signatures. Otherwise one of the first two could send a different secret to a third member, relay
+//! messages between the two topics until the group has started, and then cut that member off permanently.
 
 use conclave_crypto::{AgentId, AgentKey};
 
@@ -12,17 +13,19 @@ use crate::binding::{TopicKeys, TopicSignature};
 use crate::engine::protocol::Conversation;
 use crate::membership::Membership;
 
-/// Smaller groups need every member for every post, so cutting one off gains nothing over staying silent.
+/// Returns whether the members must sign their topic, which is the case if a quorum is less than the whole
+/// group. Smaller groups need every member for every post, so cutting a member off achieves no more than
+/// staying silent.
 pub(super) fn needs_topic_signatures(membership: &Membership) -> bool {
     !membership.needs_everybody()
 }
 
-/// An entry together with its conversation, as the local agent sees them. Decides who still needs the secret, an
-/// invitation or topic signatures.
+/// The local agent's view of a conversation's setup, combining its `Watched` entry and its protocol state.
+/// Decides who still needs the secret, an invitation or topic signatures.
 #[derive(Clone, Copy)]
 pub(crate) struct Beginning<'a> {
     watched: &'a Watched,
-    /// `None` until the conversation is stored.
+    /// The protocol state, or `None` until the conversation is stored.
     conversation: Option<&'a Conversation>,
     local_id: AgentId,
 }
@@ -48,28 +51,30 @@ impl<'a> Beginning<'a> {
         self.local_id
     }
 
-    /// The number of certified records.
+    /// Returns the number of certified records.
     pub(super) fn records(self) -> u64 {
         self.conversation.map_or(0, Conversation::records)
     }
 
-    /// Whether a GENESIS is certified.
+    /// Returns whether the conversation's GENESIS is certified.
     pub(super) fn has_begun(self) -> bool {
         self.conversation.is_some_and(Conversation::has_begun)
     }
 
-    /// Whether a local post waits to become the GENESIS.
+    /// Returns whether the local agent is starting the conversation, that is, whether a local post is waiting
+    /// to become the GENESIS.
     pub(super) fn begins_here(self) -> bool {
         let has_posts = |stored: &Conversation| stored.unfinished_posts().next().is_some();
         !self.has_begun() && self.conversation.is_some_and(has_posts)
     }
 
-    /// Whether the local agent is one of the first two, which compute the secret.
+    /// Returns whether the local agent is one of the first two members, which compute the conversation's
+    /// secret and send it to the rest.
     pub(super) fn names_secret(self) -> bool {
         self.watched.membership().is_among_first_two(&self.local_id)
     }
 
-    /// The other members whose signature on the GENESIS is missing.
+    /// Returns the other members that have not signed the GENESIS.
     fn unsigned_members(self) -> Vec<AgentId> {
         let mut members = match self.conversation {
             Some(conversation) if conversation.has_begun() => Vec::new(),
@@ -80,14 +85,16 @@ impl<'a> Beginning<'a> {
         members
     }
 
-    /// The other members that have not signed the GENESIS and cannot compute the secret.
+    /// Returns the other members that have not signed the GENESIS and cannot compute the conversation's
+    /// secret themselves.
     pub(super) fn may_lack_secret(self) -> Vec<AgentId> {
         let mut members = self.unsigned_members();
         members.retain(|member| !self.watched.membership().is_among_first_two(member));
         members
     }
 
-    /// The members that have not signed, and the first two if they must name the secret to one of these.
+    /// Returns the members that have not signed the GENESIS, plus the first two members if they are needed to
+    /// send the secret to any of them.
     pub(super) fn members_to_invite(self) -> Vec<AgentId> {
         let membership = self.watched.membership();
         let unsigned = self.unsigned_members();
@@ -99,8 +106,8 @@ impl<'a> Beginning<'a> {
         members
     }
 
-    /// The topic signatures to publish before each bundle: our own once we have signed a GENESIS, all once we have
-    /// staged one, and none once it is certified.
+    /// Returns the topic signatures to publish ahead of each bundle of messages: our own once we have signed
+    /// a GENESIS, everyone's once we have staged it, and none once it is certified.
     pub(super) fn signatures_to_show(self, keys: &TopicKeys, key: &AgentKey) -> Vec<TopicSignature> {
         let membership = self.watched.membership();
         let mut signatures = Vec::new();

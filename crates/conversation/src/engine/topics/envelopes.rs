@@ -1,6 +1,8 @@
-//! Makes the envelopes that a conversation publishes besides its messages, and chooses the topics for invitations.
+//! Builds the envelopes that a conversation publishes in addition to its messages, and chooses the topics for
+//! invitations.
 //!
-//! Envelopes are made when they are sent and are not stored, because the secret can change until a GENESIS is signed.
+//! These envelopes are built at send time rather than stored, because the secret can change until a GENESIS
+//! is signed.
 
 use conclave_crypto::{AgentCard, AgentId, Randomness};
 
@@ -11,14 +13,15 @@ use crate::engine::io::Local;
 use crate::engine::outbox::Purpose;
 use crate::values::GROUP_MEMBERS_MIN;
 
-/// Invitations up to this many bytes (about 10 members) are worth sending on two topics.
+/// The size limit, in bytes, for sending an invitation on both the recipient's invitation topic and our
+/// direct topic. It fits about 10 members.
 const SENT_TWICE_BYTES_MAX: usize = 8 * 1_024;
 
-/// Makes one conversation's invitations, topic signatures and announcements.
+/// Builds one conversation's invitations, topic signatures and announcements.
 pub(crate) struct Envelopes<'a> {
     beginning: Beginning<'a>,
     local: &'a Local,
-    /// Whether an agent surely reads our direct topic.
+    /// Returns whether an agent is certain to be reading the topic of its direct conversation with us.
     reads_direct: &'a dyn Fn(&AgentCard) -> bool,
 }
 
@@ -35,7 +38,8 @@ impl<'a> Envelopes<'a> {
         }
     }
 
-    /// The envelopes that lead a bundle whose first message has this `purpose`.
+    /// Returns the invitations and topic signatures to publish ahead of a bundle of messages. `purpose` is
+    /// that of the bundle's first message.
     pub(crate) fn before_bundle(
         &self,
         purpose: Purpose,
@@ -52,7 +56,8 @@ impl<'a> Envelopes<'a> {
         envelopes
     }
 
-    /// The envelopes of an announcement. There are none if nobody needs it any more.
+    /// Builds the envelopes for everything in `due`. The result is empty if no member needs any of it any
+    /// more.
     pub(crate) fn announcement(&self, due: &Due, randomness: &mut dyn Randomness) -> Vec<Publication> {
         let watched = self.beginning.watched();
         let membership = watched.membership();
@@ -83,10 +88,12 @@ impl<'a> Envelopes<'a> {
         envelopes
     }
 
-    /// Makes an invitation for each receiver. It names the secret if the local agent is one of the first two.
+    /// Builds an invitation for each receiver, including the secret if the local agent is one of the first
+    /// two members.
     ///
-    /// A receiver that knows us reads our direct topic, where no stranger can write. It gets a group's invitation there,
-    /// and needs none for the direct conversation. If we cannot tell whether it knows us, it gets a small one both ways.
+    /// A receiver that knows us reads our direct topic, which strangers cannot write to. It receives group
+    /// invitations there, and needs no invitation to the direct conversation. If we cannot tell whether a
+    /// receiver knows us, a small invitation is sent on both its invitation topic and the direct topic.
     fn invitations(
         &self,
         receivers: &[AgentId],
@@ -108,8 +115,9 @@ impl<'a> Envelopes<'a> {
             }
             let content =
                 Invitation::sign(membership, secret, with_cards, key, &receiver, randomness).encode();
-            // A stranger's group stays off the direct topics, where nothing is paced. A direct topic is also not
-            // read during a block, so the secret of a group that has begun takes both ways.
+            // Keep a stranger's group off the direct topics, which are not rate limited. A direct topic is
+            // also not read while its peer is blocked, so the secret of a group that has already started is
+            // sent by both routes.
             let may_go_direct = !watched.is_strangers();
             let knows_us = may_go_direct && !has_begun && (self.reads_direct)(card);
             if !knows_us {

@@ -1,4 +1,4 @@
-//! Decides what a received invitation changes. Nothing is stored before an invitation is verified. Start at
+//! Decides what a received invitation changes. Nothing is stored until the invitation is verified. Start at
 //! `InvitationUpdate`.
 
 use conclave_crypto::AgentId;
@@ -8,38 +8,42 @@ use crate::binding::{ConversationSecret, Invitation, InvitationError, MisusedCar
 use crate::engine::io::{Ignored, Local};
 use crate::membership::MembershipError;
 
-/// What an invitation changes in a conversation's entry.
+/// The changes that a received invitation makes to a conversation's `Watched` entry.
 pub(crate) struct InvitationUpdate {
     pub(super) sender: AgentId,
-    /// One of the first two names a secret that we may still take.
+    /// The conversation secret to adopt, if one of the first two members sent a new one and ours is not yet
+    /// final.
     pub(super) secret: Option<ConversationSecret>,
-    /// The beginner lacks the right secret, so the members that it invited lack it too.
+    /// Whether to send the secret to all members that may need it. Set when the initiator does not have the
+    /// right secret, because then neither do the members it invited.
     pub(super) answer_all: bool,
-    /// The sender asks for the secret.
+    /// Whether the sender is requesting the secret and should be sent it.
     pub(super) answer_sender: bool,
-    /// A known agent begins a conversation that a stranger announced first.
+    /// Whether a known agent is starting a conversation for which a stranger sent the first invitation.
     pub(super) known_beginner: bool,
 }
 
-/// What an invitation changed.
+/// The effect of applying an invitation to a conversation's entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub(crate) enum Applied {
-    /// Nothing that is stored.
+    /// No stored state changed.
     Unchanged,
-    /// The entry's row.
+    /// The entry's row changed.
     Changed,
-    /// The entry's row and its topic.
+    /// The entry adopted a new secret, which changed both its row and its topic.
     NewSecret {
-        /// Whether the conversation leaves another topic.
+        /// Whether the conversation was previously on another topic.
         had_topic: bool,
     },
 }
 
 impl InvitationUpdate {
-    /// Works out what an invitation from `sender` would change. `is_known` says whether the owner knows the sender.
+    /// Determines what an invitation from `sender` would change. `is_known` indicates whether the sender is a
+    /// known agent rather than a stranger.
     ///
-    /// This checks no signature. Use [`InvitationUpdate::verify`] unless the invitation is verified already.
+    /// No signature is checked, so use [`InvitationUpdate::verify`] unless the invitation is already
+    /// verified.
     pub(crate) fn read(
         invitation: &Invitation,
         sender: AgentId,
@@ -65,7 +69,8 @@ impl InvitationUpdate {
         }
     }
 
-    /// Reads an invitation that claims to be from `sender`. Verifies its signature only if it would change anything.
+    /// Determines what an invitation that claims to be from `sender` would change, and verifies its signature
+    /// only if it would change something.
     pub(crate) fn verify(
         invitation: &Invitation,
         sender: AgentId,
@@ -81,7 +86,8 @@ impl InvitationUpdate {
     }
 }
 
-/// Whether an invitation has a card that no trusted key of the Registry has signed (decision 0029).
+/// Returns whether an invitation contains an agent card that no trusted Registry key has signed (decision
+/// 0029).
 pub(crate) fn has_unknown_signer(invitation: &Invitation, local: &Local) -> bool {
     let misused = &mut MisusedCards::default();
     matches!(

@@ -1,4 +1,5 @@
-//! Keeps an entry for each conversation, pending invitation and contact, and brings its members onto one topic. Start at `Topics`.
+//! Keeps an entry for each conversation, pending invitation and contact, and gets its members to agree on one
+//! topic. Start at `Topics`.
 //!
 //! | file | purpose |
 //! | - | - |
@@ -6,9 +7,9 @@
 //! | `beginning` | decides who still needs the secret, an invitation or topic signatures |
 //! | `invitation` | decides what a received invitation changes |
 //! | `announcer`, `announcing` | decide when to publish envelopes that accompany no message |
-//! | `envelopes` | makes invitations, topic signatures and announcements |
+//! | `envelopes` | builds invitations, topic signatures and announcements |
 //! | `preview` | reads the first post of a pending invitation |
-//! | `tombstones` | the conversations that are forgotten, and may never have an entry again |
+//! | `tombstones` | tracks forgotten conversations, which may never have an entry again |
 
 mod announcer;
 mod announcing;
@@ -37,12 +38,12 @@ pub(crate) use self::preview::first_post;
 pub(crate) use self::tombstones::Tombstones;
 pub(crate) use self::watched::{Verdict, Watched};
 
-/// All entries.
+/// The `Watched` entries of all conversations, pending invitations and contacts.
 #[derive(Debug)]
 pub(crate) struct Topics {
-    /// Boxed, because inserting moves the later entries.
+    /// The entries by conversation id. They are boxed because an insertion shifts all later entries.
     entries: LiteMap<ConversationId, Box<Watched>>,
-    /// The `watch_sequence` of the next entry.
+    /// The `watch_sequence` to assign to the next entry.
     next_sequence: u64,
     misused_cards: MisusedCards,
 }
@@ -64,24 +65,25 @@ impl Topics {
         self.entries.get_mut(id).map(Box::as_mut)
     }
 
-    /// All entries, sorted by id.
+    /// Returns all entries, sorted by conversation id.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Watched> {
         self.entries.values().map(Box::as_ref)
     }
 
-    /// Whether the owner's choices and the quotas let the engine read a conversation.
+    /// Returns whether the host's consent and the storage quotas allow the engine to read a conversation.
     pub(crate) fn is_read(&self, id: &ConversationId) -> bool {
         self.get(id).is_some_and(Watched::is_read)
     }
 
-    /// The entries that nothing was signed for, and that the owner has not decided on.
+    /// Returns the invitations in which nothing has been signed and on which the host has not yet decided.
     pub(crate) fn unsigned_invitations(&self, conversations: &Conversations) -> Vec<&Watched> {
         let is_pending =
             |watched: &&Watched| !watched.row().is_decided() && !conversations.contains_key(&watched.id());
         self.iter().filter(is_pending).collect()
     }
 
-    /// Orders conversations: strangers' last, and otherwise the newest first.
+    /// Sorts conversations by priority: newest first, but with strangers' conversations after all others.
+    /// Unknown ids are dropped.
     pub(crate) fn by_priority(&self, ids: Vec<ConversationId>) -> Vec<ConversationId> {
         let mut ordered: Vec<((bool, u64), ConversationId)> = Vec::new();
         for id in ids {
@@ -89,7 +91,7 @@ impl Topics {
                 continue;
             };
             let rank = (!watched.is_strangers(), watched.row().watch_sequence);
-            // Each use of `sort` adds kilobytes to the client.
+            // Use an insertion sort, because each instantiation of `sort` adds kilobytes to the client.
             ordered.insert(ordered.partition_point(|(other, _)| *other > rank), (rank, id));
         }
         ordered.iter().map(|(_, id)| *id).collect()
@@ -112,7 +114,7 @@ impl Topics {
         )?)
     }
 
-    /// Returns a conversation's entry, and creates it if necessary. The caller must store a new entry.
+    /// Returns a conversation's entry, creating it if necessary. The caller must persist a new entry.
     pub(crate) fn watch(
         &mut self,
         membership: &Membership,
@@ -127,7 +129,7 @@ impl Topics {
         })
     }
 
-    /// Adds a stored entry.
+    /// Adds an entry that was loaded from the store.
     pub(crate) fn insert(&mut self, watched: Watched) {
         self.entries.insert(watched.id(), Box::new(watched));
     }

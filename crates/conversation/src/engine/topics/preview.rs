@@ -1,17 +1,18 @@
-//! Reads the first post of a pending invitation before the owner accepts it.
+//! Reads the first post of a pending invitation before the host accepts the invitation.
 
 use super::watched::Watched;
 use crate::binding::TopicContent;
 use crate::engine::io::Local;
 use crate::values::{DirectPacket, Plaintext, PostIntent};
 
-/// Returns the post in `data`, if that is the envelope in which the invitation's beginner proposes it.
+/// Returns the first post of a pending invitation, if `data` is the envelope in which the conversation's
+/// initiator proposes it.
 pub(crate) fn first_post(watched: &Watched, data: &[u8], local: &Local) -> Option<PostIntent> {
     let content = watched.keys()?.open(data).ok()?;
     let TopicContent::Messages(messages) = TopicContent::parse(&content).ok()? else {
         return None;
     };
-    // A GENESIS proposal shares its envelope with nothing.
+    // A GENESIS proposal is always the only message in its envelope.
     let outer = messages
         .first()?
         .open(watched.membership(), &local.card, &local.key, &local.live)

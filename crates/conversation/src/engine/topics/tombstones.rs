@@ -1,4 +1,5 @@
-//! Knows the conversations that are forgotten for ever, and deletes their certified records a page at a time (decision 0082).
+//! Tracks permanently forgotten conversations, and deletes their certified records one page at a time
+//! (decision 0082).
 
 use litemap::LiteMap;
 
@@ -8,17 +9,17 @@ use crate::store::rows::{DeletionRow, TombstoneRow};
 use crate::store::transition::{DeleteRecords, ForgetConversation};
 use crate::values::ConversationId;
 
-/// The forgotten conversations.
+/// The permanently forgotten conversations, and the progress of deleting their records.
 #[derive(Debug, Default)]
 pub(crate) struct Tombstones {
-    /// A lazy engine has only those that it has made since it was opened.
+    /// The ids of the forgotten conversations. A lazy engine holds only those forgotten since it was opened.
     ids: LiteMap<ConversationId, ()>,
-    /// The conversations that have records left. The last is deleted first.
+    /// The conversations that still have records to delete, processed from last to first.
     deletions: Vec<DeletionRow>,
 }
 
 impl Tombstones {
-    /// Takes the stored rows, and resumes the deletions that a crash has interrupted.
+    /// Restores the tombstones from their stored rows, and resumes any deletions that a crash interrupted.
     pub(crate) fn new(
         stored: &[TombstoneRow],
         deletions: Vec<DeletionRow>,
@@ -41,7 +42,8 @@ impl Tombstones {
         !self.deletions.is_empty()
     }
 
-    /// Replaces a conversation's rows by a tombstone. A short history is deleted in the same commit.
+    /// Replaces a conversation's rows with a tombstone and starts deleting its records. A short history is
+    /// deleted in the same commit.
     pub(crate) fn add(
         &mut self,
         conversation_id: ConversationId,

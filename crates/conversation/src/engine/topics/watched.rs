@@ -1,6 +1,8 @@
-//! The entry of one conversation, pending invitation or contact: its stored row, its topic, and whether that topic is read.
+//! The entry for one conversation, pending invitation or contact: its stored row, its topic, and whether the
+//! engine reads that topic.
 //!
-//! A contact's entry is that of the direct conversation with it, whether or not this conversation has begun.
+//! A contact is represented by the entry for the direct conversation with it, whether or not that
+//! conversation has started.
 
 use conclave_crypto::{AgentCard, AgentId, AgentKey, RouterInstanceId, base64url};
 
@@ -20,9 +22,9 @@ use crate::values::ConversationId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Read,
-    /// The invitation waits for the owner or for room.
+    /// The invitation is waiting for the host's decision or for storage space.
     Waits,
-    /// This agent's quota is used up, or the strangers' quota if it is a stranger.
+    /// This agent's storage quota is exhausted. For a stranger, that is the quota shared by all strangers.
     UsedUp(AgentId),
     Blocked,
 }
@@ -33,15 +35,19 @@ pub(crate) struct Watched {
     /// The stored fields, except for the membership and the topic signatures.
     row: WatchedConversationRow,
     membership: Membership,
-    /// `None` until one of the first two has named the secret.
+    /// The topic and its keys, or `None` until one of the first two members has sent the conversation's
+    /// secret.
     keys: Option<TopicKeys>,
-    /// The other members' verified topic signatures, until the first record is certified.
+    /// The other members' verified topic signatures, kept until the first record is certified.
     signatures: Vec<TopicSignature>,
-    /// Whether the topic is read. `None` until the end of the step that creates the entry.
+    /// Whether the engine reads the topic, and if not, why. `None` until the end of the step that creates the
+    /// entry.
     verdict: Option<Verdict>,
-    /// Whether the conversation is an invitation that the owner has not admitted, accepted or answered.
+    /// Whether the limits for strangers apply, because the conversation is an invitation that the host has
+    /// not admitted, accepted or replied to. A known agent's invitation counts only while it requires the
+    /// host's explicit choice.
     is_strangers: bool,
-    /// The bytes that the next post needs, if it arrived and the store had no room for it.
+    /// The size in bytes of the next post, if it arrived when the store had no space for it.
     wanted_bytes: Option<u64>,
     announcing: Announcing,
 }
@@ -67,12 +73,13 @@ impl Watched {
         self.row.conversation_id
     }
 
-    /// The stored fields, except for the membership and the topic signatures.
+    /// Returns the stored fields, except for the membership and the topic signatures.
     pub(crate) fn row(&self) -> &WatchedConversationRow {
         &self.row
     }
 
-    /// Builds the whole row. A conversation that `is_stored` has its membership in another table.
+    /// Builds the complete row to persist. The membership is omitted if `is_stored`, because a stored
+    /// conversation keeps it in another table.
     pub(crate) fn to_row(&self, is_stored: bool) -> WatchedConversationRow {
         let signatures = self.signatures.iter();
         WatchedConversationRow {
@@ -88,7 +95,7 @@ impl Watched {
         &self.membership
     }
 
-    /// The other member of a direct conversation; `None` for a group.
+    /// Returns the other member of a direct conversation, or `None` for a group.
     pub(crate) fn peer(&self, local: &AgentId) -> Option<&AgentCard> {
         match self.membership.cards() {
             [first, second] => Some(if first.agent_id() == *local { second } else { first }),
@@ -96,7 +103,7 @@ impl Watched {
         }
     }
 
-    /// The topic and its keys, once the secret is known.
+    /// Returns the topic and its keys, or `None` until the conversation's secret is known.
     pub(crate) fn keys(&self) -> Option<&TopicKeys> {
         self.keys.as_ref()
     }
@@ -109,26 +116,30 @@ impl Watched {
         self.verdict == Some(Verdict::Read)
     }
 
-    /// Whether the conversation is an invitation that the owner has not admitted, accepted or answered.
+    /// Returns whether the limits for strangers apply, because the conversation is an invitation that the
+    /// host has not admitted, accepted or replied to. A known agent's invitation counts only while it
+    /// requires the host's explicit choice.
     pub(crate) fn is_strangers(&self) -> bool {
         self.is_strangers
     }
 
-    /// The bytes that the next post needs, if it waits for room.
+    /// Returns the size in bytes of the next post, if that post is waiting for storage space.
     pub(crate) fn wanted_bytes(&self) -> Option<u64> {
         self.wanted_bytes
     }
 
-    /// Notes that the next post waits until the store has room for `bytes`.
+    /// Records that the next post must wait until the store has space for `bytes` more bytes.
     pub(crate) fn wait_for_room(&mut self, bytes: u64) {
         self.wanted_bytes = Some(bytes);
     }
 
-    /// Notes whether the conversation is read. `has_grown` says whether this step added a post to it.
+    /// Sets whether the engine reads the conversation, and schedules a notice to the members if a quota has
+    /// stopped it. `has_grown` indicates whether this step added a post to the conversation.
     pub(crate) fn set_verdict(&mut self, verdict: Verdict, is_strangers: bool, has_grown: bool) {
         (self.verdict, self.is_strangers) = (Some(verdict), is_strangers);
         self.wanted_bytes.take_if(|_| verdict == Verdict::Read);
-        // Thousands of strangers' conversations can stop at once. Only those that tried to grow are told.
+        // Thousands of strangers' conversations can run out of quota at the same moment, so notify only those
+        // that tried to add a post.
         let has_tried = has_grown || self.wanted_bytes.is_some();
         let tells = matches!(verdict, Verdict::UsedUp(_)) && (!is_strangers || has_tried);
         self.announcing.set_full_notice(tells);
@@ -142,14 +153,14 @@ impl Watched {
         &mut self.announcing
     }
 
-    /// Notes the owner's consent. Returns whether the row changed.
+    /// Sets the host's consent to the conversation. Returns whether the row changed.
     #[must_use]
     pub(crate) fn set_consent(&mut self, consent: Consent) -> bool {
         std::mem::replace(&mut self.row.consent, consent) != consent
     }
 
-    /// Makes the other agent of a direct conversation known, and lifts its block, without a consent to a conversation that
-    /// is not signed. The row changes.
+    /// Marks the other agent of a direct conversation as known and unblocks it, without consenting to the
+    /// conversation if nothing in it has been signed. Modifies the row, which the caller must persist.
     pub(crate) fn meet(&mut self) {
         self.row.is_met = true;
         if self.row.consent == Consent::Blocked {
@@ -161,28 +172,31 @@ impl Watched {
         }
     }
 
-    /// Whether the owner has [met](Self::meet) the other agent, and neither has begun their direct conversation. Its topic is
-    /// read, because that agent sends its invitations there.
+    /// Returns whether the other agent has been [marked as known](Self::meet), but neither side has started
+    /// the direct conversation. Its topic is still read, because that agent sends its invitations there.
     pub(crate) fn is_only_met(&self, local: &AgentId) -> bool {
         self.row.is_met && self.row.consent == Consent::Invited && self.row.beginner_agent_id == *local
     }
 
-    /// Turns a direct conversation that [is only met](Self::is_only_met) into an invitation of `author`. The row changes.
+    /// Turns a direct conversation that [neither side had started](Self::is_only_met) into an invitation from
+    /// `author`. Modifies the row, which the caller must persist.
     pub(crate) fn on_first_proposal(&mut self, author: AgentId) {
         self.row.beginner_agent_id = author;
     }
 
-    /// Notes that the owner agrees to a contact's new quota, on top of `used_bytes`. The row changes.
+    /// Records that the host has granted a contact a new storage quota on top of the `used_bytes` already in
+    /// use. Modifies the row, which the caller must persist.
     pub(crate) fn agree_to(&mut self, used_bytes: u64) {
         self.row.agreed_bytes = used_bytes;
     }
 
-    /// Notes that a program that sleeps has asked to catch up at this Router instance. The row changes.
+    /// Records that the local agent has requested a catch-up on this Router instance, so that a program that
+    /// sleeps does not repeat the request on every wake. Modifies the row, which the caller must persist.
     pub(crate) fn on_asked(&mut self, instance: Option<RouterInstanceId>) {
         self.row.asked_instance = instance;
     }
 
-    /// Applies what a verified invitation says.
+    /// Applies the changes from a verified invitation.
     pub(crate) fn apply(&mut self, update: InvitationUpdate) -> Applied {
         let before = self.row.clone();
         if update.known_beginner {
@@ -212,25 +226,26 @@ impl Watched {
         }
     }
 
-    /// Takes what is due, to announce it now.
+    /// Returns and clears the pending announcement contents, for publishing now.
     pub(crate) fn take_due(&mut self, is_stored: bool, now_ms: u64) -> Due {
         self.announcing.take_due(is_stored && self.keys.is_none(), now_ms)
     }
 
-    /// Notes that an announcement needs no further attempt. Returns whether the row changed.
+    /// Records that an announcement is complete and needs no retry. Returns whether the row changed.
     #[must_use]
     pub(crate) fn on_announced(&mut self) -> bool {
         self.announcing.on_success();
         !self.announcing.owes_all() && std::mem::take(&mut self.row.owes_secret)
     }
 
-    /// Notes that a bundle was made, so that the next GENESIS proposal carries invitations again.
+    /// Records that a bundle of outbox messages was built, so that the next GENESIS proposal includes
+    /// invitations again.
     pub(crate) fn on_bundled(&mut self, purpose: Purpose, now_ms: u64) {
         self.announcing.on_bundled(purpose, now_ms);
     }
 
-    /// Notes that a post was signed or certified: makes the secret final, and drops the topic signatures once the
-    /// conversation `has_begun`. Returns whether the row changed.
+    /// Records that a post was signed or certified, which makes the secret final. Also drops the topic
+    /// signatures if the conversation `has_begun`. Returns whether the row changed.
     #[must_use]
     pub(crate) fn on_signed(&mut self, has_begun: bool) -> bool {
         let is_first = !std::mem::replace(&mut self.row.has_signed, true);
@@ -238,7 +253,7 @@ impl Watched {
         is_first || has_dropped
     }
 
-    /// The other members' verified topic signatures.
+    /// Returns the other members' verified topic signatures.
     pub(super) fn signatures(&self) -> &[TopicSignature] {
         &self.signatures
     }
@@ -252,7 +267,7 @@ impl Watched {
             .any(|signature| signer(signature) == *member)
     }
 
-    /// Verifies another member's topic signature and keeps it. The row changes.
+    /// Verifies and adds another member's topic signature. Modifies the row, which the caller must persist.
     pub(crate) fn add_signature(
         &mut self,
         signature: TopicSignature,
@@ -272,7 +287,8 @@ impl Watched {
         Ok(())
     }
 
-    /// What the conversation's protocol must know. It changes with a new secret and with each topic signature.
+    /// Returns the topic state that the protocol needs: whether the secret is known, and whose topic
+    /// signatures are missing. It changes with each new secret or topic signature.
     pub(crate) fn facts(&self, local: &AgentId) -> TopicFacts {
         let mut unconfirmed = Vec::new();
         if needs_topic_signatures(&self.membership) {

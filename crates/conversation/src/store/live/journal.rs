@@ -1,10 +1,12 @@
-//! A write-ahead journal: the changes that are durable, but not in their own tables yet. Start at `Journal::append`.
+//! A write-ahead journal of changes that are durable but not yet in their own tables. Start at
+//! `Journal::append`.
 //!
-//! A post creates and deletes about a dozen short-lived rows: its lock, signatures, votes and envelopes. The journal keeps only the
-//! last change of each row, and is flushed to the tables now and then. So most of those rows never reach their tables.
+//! A post creates and deletes about a dozen short-lived rows: its lock, signatures, votes and envelopes. The
+//! journal keeps only the last change to each row and is flushed periodically, so most of those rows never
+//! reach their tables.
 //!
-//! It is stored as one row of text, with a line for each change: a JSON array of the table and the key's parts, then a tab
-//! and the row. A deletion has no tab and no row.
+//! The journal is stored as a single row of text with one line per change: a JSON array of the table name and
+//! the key's parts, then a tab and the row. A deletion omits the tab and the row.
 
 use conclave_crypto::canonical_json;
 use serde_json::Value;
@@ -12,31 +14,33 @@ use serde_json::Value;
 use super::is_among;
 use crate::store::{Corruption, Key, KeyPart, Page, Read, Snapshot, Table, Write};
 
-/// Most commits rewrite the journal, so it is flushed when it exceeds this many bytes. Chromium would keep a value of 64 KiB in a
-/// file of its own.
+/// The size in bytes above which the journal is flushed. It is kept small because most commits rewrite it,
+/// and because Chromium would store a 64 KiB value in a separate file.
 const JOURNAL_BYTES_MAX: usize = 60 * 1024;
 
-/// It is also flushed after this many commits, so that a stalled post is not rewritten for ever.
+/// The number of commits between periodic journal flushes, which keep a stalled post's rows from being
+/// rewritten indefinitely.
 const COMMITS_A_FLUSH: u64 = 64;
 
-/// The key of the journal's text.
+/// The key of the row that holds the journal's text.
 const CHANGES: &str = "changes";
-/// The key of the number of commits, in decimal. Only `MirroredRows` stores it, as its fence against a second writer.
+/// The key of the row that holds the commit count, in decimal. Only `MirroredRows` stores it, as a fence
+/// against a second writer.
 const COMMITS: &str = "commits";
 
 /// When a commit moves the journal's changes into their tables.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flush {
-    /// If they are large or old.
+    /// Flush only if the journal is large or a periodic flush is due.
     WhenDue,
-    /// In any case.
+    /// Flush unconditionally.
     Now,
 }
 
-/// The committed changes of short-lived rows since the last flush.
+/// A write-ahead journal of the changes committed to short-lived rows since the last flush.
 #[derive(Clone, Debug, Default)]
 pub struct Journal {
-    /// The last change of each row, in the order of first changes.
+    /// The latest change to each row, in the order in which the rows were first changed.
     changes: Vec<Change>,
     commits: u64,
 }
@@ -44,12 +48,13 @@ pub struct Journal {
 #[derive(Clone, Debug)]
 struct Change {
     write: Write,
-    /// Whether the row's table has an older version of it.
+    /// Whether the table may still hold an older version of the row, which this change shadows.
     hides_row: bool,
 }
 
 impl Journal {
-    /// Removes the journal's rows from `tables`, and decodes them. `exists` says whether a table may have the row of a write.
+    /// Removes the journal's rows from `tables` and decodes them. `exists` reports whether the row that a
+    /// write targets may exist in its table.
     pub(super) fn take_from(
         tables: &mut Snapshot,
         exists: fn(&Snapshot, &Write) -> bool,
@@ -73,8 +78,9 @@ impl Journal {
         Ok(journal)
     }
 
-    /// Journals one commit's writes of short-lived rows. Returns the writes for the database: those of the other rows, those of
-    /// a flush, and the journal itself if it has changed. `existed` says whether the row of a write existed before the commit.
+    /// Journals one commit's writes to short-lived rows, and returns what to write to the database: the
+    /// writes to all other rows, any flushed changes, and the journal itself if it changed. `existed` reports
+    /// whether the row that a write targets existed before the commit.
     pub(super) fn append(
         &mut self,
         decided: Vec<Write>,
@@ -84,7 +90,8 @@ impl Journal {
         if decided.is_empty() && (flush == Flush::WhenDue || self.is_empty()) {
             return Vec::new();
         }
-        // A table keeps a deleted row until the flush, and a forgotten conversation must be gone at once.
+        // Deleted rows stay in their tables until a flush, but a forgotten conversation must be erased
+        // immediately.
         let forgets = decided.iter().any(|write| write.target().0 == Table::Tombstones);
         let mut writes = Vec::new();
         let mut has_changed = false;
@@ -114,13 +121,13 @@ impl Journal {
         writes
     }
 
-    /// The read of the stored journal. Add it to other reads, so that [`MirroredRows::new`](super::MirroredRows::new) can replay the
-    /// journal on their results.
+    /// Returns the read that fetches the stored journal. Include it with other reads so that
+    /// [`MirroredRows::new`](super::MirroredRows::new) can replay the journal over their results.
     pub fn lookup() -> Read {
         Read::Row(Table::Journal, Key::of(CHANGES))
     }
 
-    /// Applies the journal to what the tables have answered to `reads`.
+    /// Applies the journal's changes to `found`, the rows that the tables returned for `reads`.
     pub fn overlay(&self, reads: &[Read], mut found: Snapshot) -> Snapshot {
         for write in self.writes().filter(|write| is_among(reads, write)) {
             found.apply(std::slice::from_ref(write));
@@ -128,7 +135,8 @@ impl Journal {
         found
     }
 
-    /// Applies the journal to the first `rows_max` rows that a table has after a key.
+    /// Applies the journal's changes to one page of a table scan. `rows` are the first `rows_max` rows of
+    /// `table` that follow the key `after`.
     pub fn overlay_page(&self, table: Table, after: &Key, rows_max: u32, rows: Vec<(Key, Vec<u8>)>) -> Page {
         let last = rows.last().filter(|_| rows.len() >= rows_max as usize);
         let next = last.map(|(key, _)| key.clone());
@@ -144,7 +152,8 @@ impl Journal {
         Read::Row(Table::Journal, Key::of(COMMITS))
     }
 
-    /// Whether the stored number of commits is the one that this journal has counted.
+    /// Returns whether the stored commit count matches this journal's, meaning that no other writer has
+    /// committed.
     pub(super) fn matches_fence(&self, found: &Snapshot) -> bool {
         commits_in(found) == Some(self.commits)
     }
@@ -153,9 +162,9 @@ impl Journal {
         put(COMMITS, self.commits.to_string().into_bytes())
     }
 
-    /// Adds a change. `existed` says whether the row existed before it.
+    /// Adds a change to the journal. `existed` indicates whether the row existed before the change.
     ///
-    /// A row that is created and deleted here leaves nothing, so it never reaches its table.
+    /// A row that is created and then deleted between flushes leaves no entry, so it never reaches its table.
     fn add(&mut self, write: Write, existed: bool) {
         let earlier = self
             .changes
@@ -221,7 +230,7 @@ fn put(name: &str, bytes: Vec<u8>) -> Write {
     Write::Put { table, key, bytes }
 }
 
-/// The stored number of commits, or `None` if it is malformed.
+/// Returns the stored commit count (0 if absent), or `None` if it is malformed.
 fn commits_in(rows: &Snapshot) -> Option<u64> {
     match rows.bytes(Table::Journal, &Key::of(COMMITS)) {
         Some(text) => str::from_utf8(text).ok()?.parse().ok(),

@@ -1,13 +1,14 @@
-//! A write-through copy of a store's tables in memory, without the certified records.
+//! An in-memory write-through copy of a store's tables, excluding the certified records.
 //!
-//! The copy is valid only while nobody else writes. So each commit checks and raises a stored counter, the *fence*. This is
-//! optimistic locking: a writer that finds another number than it wrote is refused.
+//! The copy is only valid while there is no other writer, so each commit checks and increments a stored
+//! counter, the *fence*. This is optimistic locking: a commit is refused if the counter differs from the
+//! value that this writer last stored.
 
 use super::{Commit, Decided, Flush, Journal, LiveRows, has_row_of};
 use crate::store::transition::decide_batch;
 use crate::store::{Corruption, Outcome, Read, ReadSet, Refusal, Snapshot, Table, Transition, Write};
 
-/// [`LiveRows`] that answer a transition's reads from memory.
+/// [`LiveRows`] that serve a transition's reads from an in-memory copy of the tables.
 #[derive(Clone, Debug, Default)]
 pub struct MirroredRows {
     rows: Snapshot,
@@ -15,7 +16,7 @@ pub struct MirroredRows {
 }
 
 impl MirroredRows {
-    /// Replays the stored journal on the rows of the other tables.
+    /// Creates the in-memory copy from a store's rows, replaying the stored journal over the other tables.
     ///
     /// # Errors
     /// [`Corruption`] if a row of [`Table::Journal`] is malformed.
@@ -27,12 +28,12 @@ impl MirroredRows {
         Ok(MirroredRows { rows, journal })
     }
 
-    /// The rows as the transitions left them.
+    /// Returns the current rows, with all committed transitions applied.
     pub fn rows(&self) -> &Snapshot {
         &self.rows
     }
 
-    /// Gives up the rows.
+    /// Consumes `self` and returns the current rows.
     pub fn into_rows(self) -> Snapshot {
         self.rows
     }

@@ -1,7 +1,9 @@
-//! Turns a batch of transitions into the few writes of one transaction (decision 0053). Start at `LiveRows`.
+//! Coalesces a batch of transitions into a few writes for one transaction (decision 0053). Start at
+//! `LiveRows`.
 //!
-//! A transition reads rows before it decides. [`MirroredRows`] has a copy of them in memory, as in a browser or a file.
-//! [`ReadThroughRows`] reads them from the database, as in a Durable Object. Both write through a [`Journal`].
+//! A transition reads rows before deciding its writes. [`MirroredRows`] serves those reads from an in-memory
+//! copy, and is used for browser and file stores. [`ReadThroughRows`] reads from the database, and is used in
+//! a Durable Object. Both write through a [`Journal`].
 
 mod journal;
 mod mirrored;
@@ -15,45 +17,49 @@ pub use read_through::ReadThroughRows;
 
 use super::{Outcome, Read, Refusal, Snapshot, Transition, Write};
 
-/// The current rows of a store, as its only writer sees them.
+/// The current rows of a store, as seen by its only writer.
 ///
-/// To commit a batch, read its [`lookups`](Self::lookups) and store what [`decide`](Self::decide) returns, in one
-/// transaction. Then call [`apply`](Self::apply).
+/// To commit a batch, perform its [`lookups`](Self::lookups) and store the writes that
+/// [`decide`](Self::decide) returns, all in one transaction. Then call [`apply`](Self::apply).
 pub trait LiveRows: Debug + Send {
-    /// The rows that [`decide`](Self::decide) needs from the database.
+    /// Returns the database reads that [`decide`](Self::decide) needs for these transitions.
     fn lookups(&self, transitions: &[Transition]) -> Vec<Read>;
 
-    /// Decides a batch. `found` has the results of the [`lookups`](Self::lookups).
+    /// Computes the writes for a batch of transitions. `found` holds the results of the
+    /// [`lookups`](Self::lookups).
     ///
     /// # Errors
-    /// If a transition is refused. The first is refused if another writer is found to have committed.
+    /// Fails if a transition is refused. A commit by another writer is reported as a refusal of the first
+    /// transition.
     fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: Flush) -> Decided;
 
-    /// Updates the memory after a commit's writes are durable, and returns the outcome of each transition.
+    /// Updates the in-memory state once a commit's writes are durable, and returns the outcome of each
+    /// transition.
     fn apply(&mut self, commit: Commit) -> Vec<Outcome>;
 
-    /// The committed changes that are not in their tables yet.
+    /// Returns the journal of committed changes that have not yet been flushed to their tables.
     fn journal(&self) -> &Journal;
 
-    /// Whether the journal should be flushed before the store closes.
+    /// Returns whether the journal should be flushed before the store closes.
     fn needs_last_flush(&self) -> bool;
 }
 
-/// The rows of an empty store.
+/// Defaults to the rows of an empty store.
 impl Default for Box<dyn LiveRows> {
     fn default() -> Self {
         Box::new(MirroredRows::default())
     }
 }
 
-/// A commit and its writes for the database, or the index of the refused transition and the reason.
+/// The result of deciding a batch: a commit and its database writes, or the index of the refused transition
+/// and the reason.
 pub type Decided = Result<(Commit, Vec<Write>), (usize, Refusal)>;
 
-/// A decided batch, which [`LiveRows::apply`] takes when its writes are durable.
+/// A decided batch of transitions, to be passed to [`LiveRows::apply`] once its writes are durable.
 #[derive(Debug)]
 pub struct Commit {
     outcomes: Vec<Outcome>,
-    /// The changes of the rows that are copied in memory.
+    /// The changes to apply to the in-memory copy of the rows.
     changes: Vec<Write>,
     journal: Journal,
 }

@@ -1,28 +1,31 @@
-//! Reads a transition's rows from the database at each commit, for an engine that loads its conversations lazily.
+//! Reads a transition's rows from the database on each commit, for an engine that loads its conversations
+//! lazily.
 //!
-//! Only the journal is in memory, so a row that the engine has not loaded is never taken for a missing one. Nothing checks for
-//! a second writer: a Durable Object has only one, and each written row costs money.
+//! Only the journal is kept in memory, so a row that the engine has not loaded is never mistaken for a
+//! missing row. There is no check for a second writer, because a Durable Object has only one and every row
+//! written is billed.
 
 use super::{Commit, Decided, Flush, Journal, LiveRows, has_row_of, is_among};
 use crate::store::transition::decide_batch;
 use crate::store::{Corruption, Outcome, Read, ReadSet, Snapshot, Transition, Write};
 
-/// A journal of up to this many bytes is not flushed when the store closes. The next opening deletes most of its rows anyway.
+/// The size in bytes up to which the journal is left unflushed when the store closes. Most of its rows are
+/// deleted after the store is next opened anyway.
 const CLOSED_BYTES_MAX: usize = 16 * 1024;
 
-/// [`LiveRows`] that answer a transition's reads from the database.
+/// [`LiveRows`] that serve a transition's reads from the database.
 #[derive(Debug)]
 pub struct ReadThroughRows {
     journal: Journal,
 }
 
 impl ReadThroughRows {
-    /// Reads the journal from the rows of [its table](crate::store::Table::Journal).
+    /// Loads the journal from the rows of [its table](crate::store::Table::Journal).
     ///
     /// # Errors
-    /// [`Corruption`] if one of them is malformed.
+    /// [`Corruption`] if one of those rows is malformed.
     pub fn new(mut rows: Snapshot) -> Result<Self, Corruption> {
-        // The other tables were not read, so they may have any row.
+        // The other tables were not read, so assume that any row may exist in them.
         let journal = Journal::take_from(&mut rows, |_, _| true)?;
         Ok(ReadThroughRows { journal })
     }
@@ -32,7 +35,7 @@ impl LiveRows for ReadThroughRows {
     fn lookups(&self, transitions: &[Transition]) -> Vec<Read> {
         let mut reads = Vec::new();
         for read in transitions.iter().flat_map(Transition::reads) {
-            // The journal answers most reads of a post in progress.
+            // Most reads for a post in progress can be served from the journal.
             let is_journaled = matches!(&read, Read::Row(table, key)
                 if self.journal.writes().any(|write| write.target() == (*table, key)));
             if !is_journaled && !reads.contains(&read) {
@@ -50,7 +53,7 @@ impl LiveRows for ReadThroughRows {
             reads.answer(read.clone(), &rows);
         }
         let (outcomes, decided) = decide_batch(transitions, reads)?;
-        // A row that nobody has read may exist.
+        // Assume that a row exists if no transition read it.
         let existed = |write: &Write| !is_among(&asked, write) || has_row_of(&rows, write);
         let mut journal = self.journal.clone();
         let writes = journal.append(decided, flush, existed);

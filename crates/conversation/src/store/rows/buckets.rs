@@ -1,7 +1,7 @@
-//! The one row with the levels of the engine's rate limiters, which are leaky buckets.
+//! The single row that holds the levels of the engine's leaky-bucket rate limiters.
 //!
-//! Only a program that sleeps stores them. Otherwise each wake would empty the buckets, and give other agents a fresh budget.
-//! Fields that serde renames are stored under older words.
+//! Only a program that sleeps stores these levels, because each wake would otherwise empty the buckets and
+//! give other agents a fresh budget. The serde renames preserve the fields' older names in storage.
 
 use conclave_crypto::AgentId;
 use serde::{Deserialize, Serialize};
@@ -9,43 +9,44 @@ use serde::{Deserialize, Serialize};
 use crate::store::{Key, Row, Table};
 use crate::values::ConversationId;
 
-/// What a bucket limits.
+/// The kind of traffic that a rate limiter's bucket limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Budget {
-    /// Catch-up answers, to one agent or to all.
+    /// Catch-up responses, either to one agent or to all agents combined.
     Answers,
-    /// Catch-up answers to one agent, while the budget of all was used up.
+    /// Catch-up responses to one agent while the budget shared by all agents is exhausted.
     AnswerReserve,
-    /// Pages that were asked for the first time.
+    /// Catch-up responses for pages that the requester has not asked for before.
     FirstPages,
-    /// Downloads of one stranger, of one conversation, or of all strangers.
+    /// Downloads caused by one stranger, by one conversation or by all strangers combined.
     Downloads,
-    /// Downloads of the invitation topic.
+    /// Downloads from the invitation topic.
     InvitationDownloads,
-    /// Catch-up answers in strangers' conversations.
+    /// Catch-up responses in strangers' conversations.
     StrangersAnswers,
-    /// Invitations and notices that were sent for strangers' conversations.
+    /// Announcements, such as invitations and quota-full notices, sent for strangers' conversations.
     StrangersAnnouncements,
 }
 
-/// One leaky bucket. If it names neither an agent nor a conversation, it is the total of its budget.
+/// The stored level of one leaky bucket. A bucket with neither an agent nor a conversation tracks the total
+/// for its budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StoredBucket {
-    /// What it limits.
+    /// The kind of traffic that the bucket limits.
     pub budget: Budget,
-    /// The agent that is charged.
+    /// The agent being charged, if this is a per-agent bucket.
     pub agent_id: Option<AgentId>,
-    /// The conversation that is charged.
+    /// The conversation being charged, if this is a per-conversation bucket.
     pub conversation_id: Option<ConversationId>,
-    /// The milliseconds that must pass until it is empty.
+    /// The bucket's level, expressed as the number of milliseconds it takes to drain.
     #[serde(rename = "owed_ms")]
     pub level_ms: u64,
 }
 
 impl StoredBucket {
-    /// The total of a budget.
+    /// Creates the bucket that tracks the total for `budget`, across all agents and conversations.
     pub const fn total(budget: Budget, level_ms: u64) -> Self {
         StoredBucket {
             budget,
@@ -56,20 +57,20 @@ impl StoredBucket {
     }
 }
 
-/// The fullest buckets. The row is deleted when all of them have drained.
+/// The stored levels of the fullest rate limiter buckets. The row is deleted once they have all drained.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BucketsRow {
     /// When the levels were measured, in milliseconds on the engine's clock.
     pub counted_ms: u64,
-    /// The buckets at that time.
+    /// The buckets, with their levels as of `counted_ms`.
     #[serde(rename = "debts")]
     pub buckets: Vec<StoredBucket>,
 }
 row!(BucketsRow, Buckets, |_row| BucketsRow::singleton_key());
 
 impl BucketsRow {
-    /// The key of the one row.
+    /// Returns the key of the table's only row.
     pub fn singleton_key() -> Key {
         Key::of(1_u64)
     }

@@ -1,14 +1,17 @@
-//! The one row of a certified record, and its binary encoding (decision 0053). Start at `CertifiedRecordRow`.
+//! The row that stores a certified record, and its binary encoding (decision 0053). Start at
+//! `CertifiedRecordRow`.
 //!
-//! The row decodes without a membership, so that a transition can add a signature to it. The engine rebuilds and verifies the
-//! signed texts. Numbers are big-endian, and a *field* is its length (4 bytes) and its bytes.
+//! The row can be decoded without a membership, so that a transition can add a signature to it. The engine
+//! rebuilds and verifies the signed texts. Numbers are big-endian, and a *field* is a 4-byte length followed
+//! by that many bytes. The row consists of these parts, with sizes in bytes:
 //!
-//! | part | bytes |
-//! | - | - |
-//! | hashes | the record's (32), the anchor's (32) |
-//! | origin | 0: local. 1: local, and the send key as a field. 2: pending, or 3: acknowledged, then token (32) and sequence (8) |
-//! | action | 0 and a compact post as a field, or 1 and the text as a field |
-//! | signatures, then votes | a count (1). For each: the member's index (1) and a signature (64), or 128 + the index and the text as a field |
+//! - Hashes: the record hash (32) and the anchor hash (32).
+//! - Origin: a tag (1), which is 0 for a local post, 1 for a local post followed by its send key as a field,
+//!   or 2 (pending) or 3 (acknowledged) for a remote post followed by its delivery token (32) and sequence
+//!   number (8).
+//! - Action: 0 followed by a compact post as a field, or 1 followed by the canonical text as a field.
+//! - Signatures, then votes: a count (1), then for each either the member's index (1) and a signature (64),
+//!   or 128 + the index (1) and the canonical text as a field.
 
 use super::SendKey;
 use crate::store::{Corruption, Key, KeyPart, Row, Table};
@@ -19,55 +22,56 @@ use crate::values::{AnchorHash, ConversationId, DeliveryToken, RecordHash};
 /// Keyed by ordinal, so that history is read in order and no two records share an ordinal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertifiedRecordRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// The index in the chain, from 0.
+    /// The record's zero-based index in the chain.
     pub ordinal: u64,
     /// The record's hash.
     pub record_hash: RecordHash,
-    /// The anchor it was certified under.
+    /// The hash of the anchor under which the record was certified.
     pub anchor_hash: AnchorHash,
-    /// Whose post it is, and what the host must still learn about it.
+    /// Whether the post is local or remote, with its send key or the state of its delivery to the host.
     pub origin: Origin,
     /// The action and its evidence.
     pub packed: PackedRecord,
 }
 
-/// What remains of a post's intent, or of its delivery.
+/// Who wrote a certified post, with the local state kept for it: a send key or a delivery state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// The local agent wrote the post, under this key if the host gave one.
+    /// The local agent wrote the post. Holds the idempotency key, if the host supplied one.
     Local(Option<SendKey>),
-    /// Another member wrote it. The message for the host follows from the record.
+    /// Another member wrote the post. Only the delivery state is stored, because the message for the host is
+    /// derived from the record.
     Remote(DeliveryState),
 }
 
-/// The delivery of a remote post to the host.
+/// The state of delivering another member's post to the host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DeliveryState {
-    /// The stable opaque token.
+    /// The stable, opaque token with which the host acknowledges the delivery.
     pub delivery_token: DeliveryToken,
     /// Sequence number in local commit order, from 0.
     pub delivery_sequence: u64,
-    /// Whether the host accepted it.
+    /// Whether the host has acknowledged the delivery.
     pub acknowledged: bool,
 }
 
-/// A record's action and evidence, without what follows from the membership.
+/// A record's action and evidence in compact form, omitting whatever can be derived from the membership.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PackedRecord {
-    /// The action, from which the record core follows.
+    /// The action, from which the record core is derived.
     pub action: PackedAction,
-    /// The action signatures, ascending by member.
+    /// The action signatures, in ascending order of member index.
     pub signatures: Vec<PackedStatement>,
-    /// The durability votes, ascending by member.
+    /// The durability votes, in ascending order of member index.
     pub votes: Vec<PackedStatement>,
 }
 
 /// The stored form of an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PackedAction {
-    /// A post of [`crate::compact`].
+    /// A post in the encoding of [`crate::compact`].
     Post(Vec<u8>),
     /// The canonical text of an action that has no compact form, such as a GENESIS.
     Text(Vec<u8>),
@@ -85,9 +89,10 @@ pub struct PackedStatement {
 /// The stored form of a signed message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StatementForm {
-    /// The signature, from which the message is rebuilt.
+    /// The signature alone, from which the rest of the message can be rebuilt.
     Signature([u8; 64]),
-    /// The canonical text of a message that would be rebuilt differently, for example under another version.
+    /// The canonical text of a message that cannot be rebuilt exactly, for example because it uses a
+    /// different wire version.
     Text(Vec<u8>),
 }
 
@@ -99,11 +104,11 @@ const ACKNOWLEDGED: u8 = 3;
 const POST: u8 = 0;
 const TEXT: u8 = 1;
 
-/// Added to a member's index if its statement is text.
+/// The flag that is set on a member's index when its signature or vote is stored as text.
 const AS_TEXT: u8 = 128;
 
 impl PackedRecord {
-    /// The end of a record's row, from its action on.
+    /// Encodes the action, signatures and votes, which form the last part of a record's row.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         match &self.action {
@@ -127,7 +132,7 @@ impl PackedRecord {
 }
 
 impl CertifiedRecordRow {
-    /// The key of the record at a position of the chain.
+    /// Returns the key of the record at index `ordinal` in a conversation's chain.
     pub fn key_of(conversation_id: ConversationId, ordinal: u64) -> Key {
         Key::of(conversation_id).with(ordinal)
     }
@@ -167,7 +172,7 @@ impl Row for CertifiedRecordRow {
     }
 }
 
-/// Reads a key that is a conversation and a number.
+/// Parses a key that consists of a conversation id and a number (a record ordinal or page number).
 pub(super) fn chain_position(table: Table, key: &Key) -> Result<(ConversationId, u64), Corruption> {
     let position = match key.parts() {
         [KeyPart::Text(id), KeyPart::Number(number)] => id.parse().ok().zip(Some(*number)),
@@ -182,11 +187,12 @@ pub(super) fn put_field(bytes: &mut Vec<u8>, kind: u8, field: &[u8]) {
     bytes.extend_from_slice(field);
 }
 
-/// A cursor over a row's bytes. Each method returns `None` if the unread bytes do not begin with its part.
+/// A cursor over a row's bytes. Each method returns `None` if the remaining bytes do not start with the value
+/// it expects.
 pub(super) struct RowReader<'a>(&'a [u8]);
 
 impl RowReader<'_> {
-    /// Decodes a row with `read`, which must take all of its `bytes`.
+    /// Decodes a row with `read`, which must consume all of `bytes`.
     pub(super) fn read_whole<R>(
         table: Table,
         key: &Key,
@@ -232,7 +238,7 @@ impl RowReader<'_> {
         })
     }
 
-    /// Reads statements whose members strictly ascend.
+    /// Reads a list of signatures or votes, whose member indexes must be strictly ascending.
     fn statements(&mut self) -> Option<Vec<PackedStatement>> {
         let [count] = self.array()?;
         let mut statements: Vec<PackedStatement> = Vec::new();

@@ -1,25 +1,25 @@
-//! The proof that a conversation's old records are unchanged since they were verified (decision 0085).
-//! `engine/protocol/stored/mac.rs` computes and checks it.
+//! The MAC that proves that a conversation's older records have not changed since they were verified
+//! (decision 0085). It is computed and checked in `engine/protocol/stored/mac.rs`.
 
 use serde::{Deserialize, Serialize};
 
 conclave_crypto::nominal_identifier! {
-    /// An HMAC-SHA-256 of one record's row and of the tag before it.
+    /// An HMAC-SHA-256 over one record's row and the previous record's tag.
     pub struct MacTag("tag_", 32);
 }
 
-/// A chained MAC over the first records of a conversation. The default covers none.
+/// A chained MAC over the first records of a conversation. The default value covers no records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ChainMac {
-    /// How many records it covers.
+    /// The number of records that the MAC covers.
     pub records: u64,
-    /// The tag of the last of them.
+    /// The tag of the last record covered.
     pub tag: MacTag,
 }
 
 impl ChainMac {
-    /// Whether it covers no record.
+    /// Returns whether the MAC covers no records.
     pub fn is_empty(&self) -> bool {
         self.records == 0
     }

@@ -1,4 +1,4 @@
-//! The columns that can hold more than one kind of id.
+//! Types for the columns that can hold more than one kind of id.
 
 use std::fmt;
 
@@ -9,18 +9,19 @@ use serde::{Deserialize, Serialize};
 use super::EvidenceKind;
 use crate::values::{ActionHash, AnchorHash, ConversationId, RecordHash};
 
-/// Who is known or blocked, and has a storage quota.
+/// A user or a standalone agent: the unit that can be known or blocked, and that has a storage quota.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(untagged, try_from = "String")]
 pub enum Party {
-    /// An agent without a user.
+    /// An agent that does not belong to a user.
     Agent(AgentId),
-    /// All devices of a user.
+    /// A user, including all of their devices.
     User(PrincipalId),
 }
 
 impl Party {
-    /// The party of the agent with this card.
+    /// Returns the party that an agent belongs to: its user if its card has one, and otherwise the agent
+    /// itself.
     pub fn of(card: &AgentCard) -> Self {
         card.user().map_or(Party::Agent(card.agent_id()), Party::User)
     }
@@ -36,7 +37,7 @@ impl TryFrom<String> for Party {
     }
 }
 
-/// The hash that a stored statement is about.
+/// The hash of the action, record or anchor that a stored signature or vote refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(untagged, try_from = "String")]
 pub enum SubjectId {
@@ -49,7 +50,7 @@ pub enum SubjectId {
 }
 
 impl SubjectId {
-    /// The kind of the statements about this subject.
+    /// Returns the kind of signature or vote that applies to this subject.
     pub const fn kind(self) -> EvidenceKind {
         match self {
             Self::Action(_) => EvidenceKind::Action,
@@ -95,7 +96,7 @@ impl fmt::Display for SubjectId {
     }
 }
 
-/// A source of delivered messages. Its text is `invitations` or the id of a conversation.
+/// A source of delivered messages. Its string form is `invitations` or a conversation id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
 pub enum Feed {

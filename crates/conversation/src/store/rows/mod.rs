@@ -1,7 +1,8 @@
 //! The row types of every table.
 //!
-//! All rows but those of certified records and their pages are JSON. Ids are typed here and stored as text. `canonical_*` fields contain a value's exact RFC 8785 text. A decoded row is
-//! not trusted: startup and history reads verify it.
+//! All rows are JSON, except for certified records and their checkpoint pages. Ids are typed here and stored
+//! as text. `canonical_*` fields contain a value's exact RFC 8785 text. A decoded row is untrusted until
+//! startup or a history read has verified it.
 
 mod buckets;
 mod certified;
@@ -39,9 +40,9 @@ pub use traffic::*;
 pub struct IdentityBindingRow {
     /// The local agent.
     pub agent_id: AgentId,
-    /// Its card.
+    /// The local agent's card, as canonical JSON.
     pub canonical_agent_card: String,
-    /// Whether another endpoint was seen to use the agent's key. Such a store never signs again.
+    /// Whether another endpoint has been seen using the agent's key. If so, this store never signs again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub key_used_elsewhere: bool,
 }
@@ -50,7 +51,7 @@ row!(IdentityBindingRow, IdentityBinding, |_row| {
 });
 
 impl IdentityBindingRow {
-    /// The key of the one row.
+    /// Returns the key of the table's only row.
     pub fn singleton_key() -> Key {
         Key::of(1_u64)
     }
@@ -60,11 +61,11 @@ impl IdentityBindingRow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MembershipRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// Hash of the descriptor.
+    /// The hash of the membership descriptor.
     pub membership_hash: MembershipHash,
-    /// The descriptor.
+    /// The membership descriptor, as canonical JSON.
     pub canonical_membership: String,
 }
 row!(MembershipRow, Memberships, |row| Key::of(row.conversation_id));
@@ -73,24 +74,24 @@ row!(MembershipRow, Memberships, |row| Key::of(row.conversation_id));
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AnchorRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
     /// Hash of the anchor's body.
     pub anchor_hash: AnchorHash,
     /// Position among the conversation's anchors, from 0.
     pub position: u64,
-    /// The anchor this one replaced; none for a genesis anchor.
+    /// The hash of the anchor that this one replaced, or `None` for a genesis anchor.
     pub previous_anchor_hash: Option<AnchorHash>,
-    /// The head a re-anchor selected; none for a genesis anchor.
+    /// The hash of the record that the re-anchor selected as the head, or `None` for a genesis anchor.
     pub selected_record_hash: Option<RecordHash>,
-    /// The genesis body or the completed re-anchor.
+    /// The genesis anchor body or the completed re-anchor, as canonical JSON.
     pub canonical_anchor: String,
 }
 row!(AnchorRow, Anchors, |row| Key::of(row.conversation_id)
     .with(row.anchor_hash));
 
 impl AnchorRow {
-    /// Whether this is the first anchor of its conversation.
+    /// Returns whether this is the conversation's first anchor.
     pub fn is_genesis(&self) -> bool {
         self.position == 0 && self.previous_anchor_hash.is_none() && self.selected_record_hash.is_none()
     }
@@ -100,17 +101,17 @@ impl AnchorRow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConversationStateRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// Hash of its membership.
+    /// The hash of the conversation's membership.
     pub membership_hash: MembershipHash,
-    /// The anchor that new actions must name.
+    /// The hash of the current anchor, which new actions must reference.
     pub current_anchor_hash: AnchorHash,
-    /// The last certified record; none while the conversation is empty.
+    /// The hash of the last certified record, or `None` while the conversation is empty.
     pub head_record_hash: Option<RecordHash>,
-    /// The head's ordinal, from 0; -1 while the conversation is empty.
+    /// The head's zero-based index in the chain, or -1 while the conversation is empty.
     pub head_ordinal: i64,
-    /// What proves that the old records are still those that were verified.
+    /// The MAC that proves that the older records have not changed since they were verified.
     #[serde(default, skip_serializing_if = "ChainMac::is_empty")]
     pub mac: ChainMac,
 }
@@ -119,29 +120,29 @@ row!(ConversationStateRow, ConversationState, |row| Key::of(
 ));
 
 impl ConversationStateRow {
-    /// The number of certified records, or `None` if the head's ordinal is below -1.
+    /// Returns the number of certified records, or `None` if the head's ordinal is invalid (below -1).
     pub fn records(&self) -> Option<u64> {
         u64::try_from(self.head_ordinal.checked_add(1)?).ok()
     }
 }
 
-/// One unfinished post of the local agent.
+/// A post by the local agent that is not yet certified.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PostIntentRow {
     /// The author: the local agent.
     pub author_agent_id: AgentId,
-    /// The post.
+    /// The post's id.
     pub post_id: PostId,
     /// Sequence number in the order in which intents were stored, from 0.
     pub intent_sequence: u64,
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// Hash of its membership.
+    /// The hash of the conversation's membership.
     pub membership_hash: MembershipHash,
-    /// The intent.
+    /// The post intent, as canonical JSON.
     pub canonical_intent: String,
-    /// The host's key for the post, if it gave one. No other post of the conversation has it.
+    /// The idempotency key that the host supplied for the post, if any. Unique within the conversation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub send_key: Option<SendKey>,
 }
@@ -152,25 +153,25 @@ row!(PostIntentRow, PostIntents, |row| PostIntentRow::key_of(
 ));
 
 impl PostIntentRow {
-    /// The key of a post's row.
+    /// Returns the key of a post's row.
     pub fn key_of(conversation_id: ConversationId, author_agent_id: AgentId, post_id: PostId) -> Key {
         Key::of(conversation_id).with(author_agent_id).with(post_id)
     }
 }
 
-/// The one action this endpoint may sign at a predecessor.
+/// A proposal lock: the only action that this endpoint may sign as the successor of a given record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProposalLockRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// The predecessor's record hash, or the empty text for GENESIS.
+    /// The hash of the preceding record as a string, or the empty string for GENESIS.
     pub predecessor_key: String,
-    /// The predecessor; none for GENESIS.
+    /// The hash of the preceding record, or `None` for GENESIS.
     pub previous_record_hash: Option<RecordHash>,
     /// Hash of the locked action.
     pub action_hash: ActionHash,
-    /// The locked action.
+    /// The locked action, as canonical JSON.
     pub canonical_action_core: String,
 }
 row!(ProposalLockRow, ProposalLocks, |row| ProposalLockRow::key_of(
@@ -179,12 +180,12 @@ row!(ProposalLockRow, ProposalLocks, |row| ProposalLockRow::key_of(
 ));
 
 impl ProposalLockRow {
-    /// The key of the lock at a predecessor.
+    /// Returns the key of the lock for the position after `previous_record_hash`.
     pub fn key_of(conversation_id: ConversationId, previous_record_hash: Option<RecordHash>) -> Key {
         Key::of(conversation_id).with(Self::predecessor_key(previous_record_hash).as_str())
     }
 
-    /// The last part of a lock's key.
+    /// Returns the last part of a lock's key: the preceding record's hash, or the empty string for GENESIS.
     pub fn predecessor_key(previous_record_hash: Option<RecordHash>) -> String {
         previous_record_hash.map_or_else(String::new, |hash| hash.to_string())
     }
@@ -194,29 +195,29 @@ impl ProposalLockRow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StagedRecordRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// Hash of the core.
+    /// The hash of the record core.
     pub record_hash: RecordHash,
-    /// The record it extends; none for GENESIS.
+    /// The hash of the preceding record, or `None` for GENESIS.
     pub previous_record_hash: Option<RecordHash>,
     /// Hash of the conversation's membership.
     pub membership_hash: MembershipHash,
     /// Hash of the record's anchor.
     pub anchor_hash: AnchorHash,
-    /// Hash of its action.
+    /// The hash of the record's action.
     pub action_hash: ActionHash,
     /// The post's author.
     pub author_agent_id: AgentId,
-    /// The post.
+    /// The post's id.
     pub post_id: PostId,
-    /// The core.
+    /// The record core, as canonical JSON.
     pub canonical_record_core: String,
 }
 row!(StagedRecordRow, StagedRecords, |row| Key::of(row.conversation_id)
     .with(row.record_hash));
 
-/// The kind of a stored statement.
+/// The kind of a stored signature or vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum EvidenceKind {
@@ -229,7 +230,7 @@ pub enum EvidenceKind {
 }
 
 impl EvidenceKind {
-    /// The kind's name in keys.
+    /// Returns the name used for this kind in row keys.
     pub const fn name(self) -> &'static str {
         match self {
             EvidenceKind::Action => "action",
@@ -239,15 +240,15 @@ impl EvidenceKind {
     }
 }
 
-/// One signer's statement about a locked action, a staged record or a re-anchor candidate.
+/// One member's signature or vote on a locked action, a staged record or a re-anchor candidate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EvidenceRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// The kind of statement.
+    /// The kind of signature or vote.
     pub evidence_kind: EvidenceKind,
-    /// The hash that the statement is about.
+    /// The hash of the action, record or anchor that was signed or voted for.
     pub subject_id: SubjectId,
     /// The signer's agent id.
     pub evidence_key: AgentId,
@@ -261,18 +262,18 @@ row!(EvidenceRow, ProtocolEvidence, |row| {
 });
 
 impl EvidenceRow {
-    /// The key prefix of all statements of one kind.
+    /// Returns the key prefix of a conversation's signatures or votes of one kind.
     pub fn below_kind(conversation_id: ConversationId, kind: EvidenceKind) -> Key {
         Key::of(conversation_id).with(kind.name())
     }
 
-    /// The key prefix of all statements about one subject.
+    /// Returns the key prefix of all signatures or votes on `subject`.
     pub fn below(conversation_id: ConversationId, subject: impl Into<SubjectId>) -> Key {
         let subject = subject.into();
         Self::below_kind(conversation_id, subject.kind()).with(subject)
     }
 
-    /// Whether this row is filed as a statement about `subject`.
+    /// Returns whether this row is stored as a signature or vote on `subject`.
     pub fn is_about(&self, subject: impl Into<SubjectId>) -> bool {
         self.subject_id == subject.into() && self.evidence_kind == self.subject_id.kind()
     }
@@ -282,19 +283,19 @@ impl EvidenceRow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReanchorRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// Hash of the body.
+    /// The hash of the re-anchor body.
     pub anchor_hash: AnchorHash,
-    /// The anchor it replaces.
+    /// The hash of the anchor that this re-anchor replaces.
     pub previous_anchor_hash: AnchorHash,
-    /// The Router instance it names.
+    /// The Router instance that this re-anchor ties the conversation to.
     pub router_instance_id: RouterInstanceId,
-    /// The head it selects.
+    /// The hash of the record that this re-anchor selects as the head.
     pub selected_record_hash: RecordHash,
-    /// The body.
+    /// The re-anchor body, as canonical JSON.
     pub canonical_body: String,
-    /// The completed re-anchor; none while it is a candidate.
+    /// The completed re-anchor as canonical JSON, or `None` while it is still a candidate.
     pub canonical_completed_reanchor: Option<String>,
 }
 row!(ReanchorRow, Reanchors, |row| Key::of(row.conversation_id)

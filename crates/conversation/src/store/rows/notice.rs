@@ -1,4 +1,4 @@
-//! The row of a post that was announced by a notice, and is not certified yet (decision 0060).
+//! The row for a post that has been announced by a post notice but is not yet certified (decision 0060).
 
 use conclave_crypto::AgentId;
 use serde::{Deserialize, Serialize};
@@ -6,25 +6,29 @@ use serde::{Deserialize, Serialize};
 use crate::store::{Key, Row, Table};
 use crate::values::{ConversationId, PostId};
 
-/// An open notice, of the local agent or of another member. The row is deleted when its post is certified.
+/// A post notice (an author's early announcement of a post) from the local agent or another member. The row
+/// is deleted when the post is certified.
 ///
-/// It is no evidence, so the author's signature is not kept.
+/// A notice is not evidence, so the author's signature is not kept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NoticeRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// Orders the conversation's open notices as this store met them. A number can be used again.
+    /// The notice's position among the conversation's open notices, in the order in which this store first
+    /// saw them. Numbers can be reused.
     pub notice_sequence: u64,
     /// The post's author.
     pub author_agent_id: AgentId,
-    /// The post.
+    /// The post's id.
     pub post_id: PostId,
-    /// Another member's post. None for a local post, which has a row of its own.
+    /// Another member's post intent as canonical JSON, or `None` for a local post, which has its own row.
     pub canonical_intent: Option<String>,
-    /// For a local post: the notice's number in the outbox. None while the notice must still be queued.
+    /// For a local post, the notice's sequence number in the outbox, or `None` while the notice has yet to be
+    /// queued.
     pub outbound_sequence: Option<u64>,
-    /// Whether the author had another post certified out of turn. Then no local post waits for this one.
+    /// Whether the author had another post certified out of turn, in which case no local post waits for this
+    /// one.
     pub is_passed_over: bool,
 }
 row!(NoticeRow, Notices, |row| NoticeRow::key_of(
@@ -33,7 +37,7 @@ row!(NoticeRow, Notices, |row| NoticeRow::key_of(
 ));
 
 impl NoticeRow {
-    /// The key of a notice.
+    /// Returns the key of a post notice's row.
     pub fn key_of(conversation_id: ConversationId, notice_sequence: u64) -> Key {
         Key::of(conversation_id).with(notice_sequence)
     }

@@ -1,14 +1,14 @@
-//! A checkpoint of 64 verified old records. A lazy engine loads it instead of those records (decision 0074).
-//! Start at `RecordPageRow`.
+//! A checkpoint of 64 older, verified records, which a lazy engine loads instead of the records themselves
+//! (decision 0074). Start at `RecordPageRow`.
 //!
-//! It is binary, because a long conversation reads hundreds of them at each load. Numbers and fields are written as in a
-//! certified record's row. Each record has:
+//! The row is binary, because loading a long conversation reads hundreds of them. Numbers and fields are
+//! encoded as in a certified record's row. Each record's entry consists of:
 //!
 //! | part | bytes |
 //! | - | - |
-//! | hashes | the record's (32), the anchor's (32), the intent's (32) |
-//! | post | the author (16), the post id (32), the length of the content (4) |
-//! | send key | 0: none. 1 and the key as a field, then 1 and the post's wire version as a field |
+//! | hashes | record hash (32), anchor hash (32), intent hash (32) |
+//! | post | author (16), post id (32), content length (4) |
+//! | send key | 0 if none; otherwise 1 and the key as a field, then 1 and the wire version as a field |
 
 use conclave_crypto::{AgentId, WireVersion};
 
@@ -17,36 +17,39 @@ use super::certified::{RowReader, chain_position, put_field};
 use crate::store::{Corruption, Key, Row, Table};
 use crate::values::{AnchorHash, ConversationId, PostId, PostIntentHash, RecordHash};
 
-/// The records of one page.
+/// The number of records in one checkpoint page.
 pub const PAGE_RECORDS: u64 = 64;
 
-/// All that the engine keeps in memory of a certified record whose delivery is acknowledged.
+/// Everything that the engine keeps in memory about an older certified record whose delivery has been
+/// acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordFacts {
     /// The record's hash.
     pub record_hash: RecordHash,
-    /// The anchor it was certified under.
+    /// The hash of the anchor under which the record was certified.
     pub anchor_hash: AnchorHash,
-    /// The hash of its post's intent.
+    /// The hash of the post's intent.
     pub intent_hash: PostIntentHash,
     /// The post's author.
     pub author_agent_id: AgentId,
-    /// The post.
+    /// The post's id.
     pub post_id: PostId,
-    /// The length of the post's canonical content.
+    /// The length in bytes of the post's canonical content.
     pub content_bytes: u32,
-    /// The host's key for a local post, with the post's wire version.
+    /// The idempotency key that the host supplied for a local post, with the post's wire version.
     pub send_key: Option<(SendKey, WireVersion)>,
 }
 
-/// The facts of [`PAGE_RECORDS`] records in a row. It follows from their rows, and never changes.
+/// A checkpoint page that summarises [`PAGE_RECORDS`] consecutive records. It is derived from their rows and
+/// never changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordPageRow {
-    /// The conversation.
+    /// The conversation's id.
     pub conversation_id: ConversationId,
-    /// The page's number, from 0. Its first record has [`PAGE_RECORDS`] times this ordinal.
+    /// The zero-based page number. The ordinal of the page's first record is this number times
+    /// [`PAGE_RECORDS`].
     pub number: u64,
-    /// Exactly [`PAGE_RECORDS`], in the order of the chain.
+    /// The entries for exactly [`PAGE_RECORDS`] records, in chain order.
     pub records: Vec<RecordFacts>,
 }
 
@@ -54,7 +57,7 @@ const NO_KEY: u8 = 0;
 const KEY: u8 = 1;
 
 impl RecordPageRow {
-    /// The page of these records, if they are as many as a page has.
+    /// Creates a page from `records`, or returns `None` unless they fill exactly one page.
     pub fn of(conversation_id: ConversationId, number: u64, records: Vec<RecordFacts>) -> Option<Self> {
         (records.len() as u64 == PAGE_RECORDS).then_some(RecordPageRow {
             conversation_id,
@@ -63,7 +66,7 @@ impl RecordPageRow {
         })
     }
 
-    /// The key of a page.
+    /// Returns the key of a checkpoint page's row.
     pub fn key_of(conversation_id: ConversationId, number: u64) -> Key {
         Key::of(conversation_id).with(number)
     }

@@ -1,23 +1,23 @@
-//! An idempotency key: all sends under one key make one post.
+//! An idempotency key for sends: all sends with the same key produce a single post.
 
 use serde::{Deserialize, Serialize};
 
-/// The most bytes of a [`SendKey`], in UTF-8.
+/// The maximum length of a [`SendKey`], in UTF-8 bytes.
 pub const SEND_KEY_BYTES_MAX: usize = 256;
 
-/// The host's name for one of its posts in one conversation: any text of 1 to [`SEND_KEY_BYTES_MAX`] bytes. It stays in
-/// the store, and is never signed or sent.
+/// An idempotency key with which the host identifies one of its posts within a conversation: any string of 1
+/// to [`SEND_KEY_BYTES_MAX`] bytes. It stays in the local store, and is never signed or sent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String")]
 pub struct SendKey(String);
 
-/// A text is too short or too long for a [`SendKey`].
+/// The error returned when a string is empty or too long to be a [`SendKey`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a key has 1 to {SEND_KEY_BYTES_MAX} bytes, not {0}")]
 pub struct SendKeyError(usize);
 
 impl SendKey {
-    /// The host's text.
+    /// Returns the key as the host supplied it.
     pub fn as_str(&self) -> &str {
         &self.0
     }

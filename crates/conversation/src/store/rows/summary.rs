@@ -1,18 +1,21 @@
-//! The rows from which a lazy engine knows the conversations that it has not loaded (decision 0074). Start at `SummaryRow`.
+//! Rows that tell a lazy engine about the conversations it has not loaded (decision 0074). Start at
+//! `SummaryRow`.
 //!
-//! Each conversation, pending invitation or contact has a summary. Secondary indexes find summaries by address, topic and due
-//! time. A usage row adds up the storage that all summaries charge to one party, for the check of its quota.
+//! Each conversation, pending invitation or contact has a summary. Secondary indexes look up summaries by
+//! address, topic and due time. A usage row totals the storage that all summaries charge to one party, so
+//! that its quota can be checked.
 //!
-//! All are in [`Table::Summaries`], and the first part of a key names the kind of row. An index row is only a key.
+//! All of these rows live in [`Table::Summaries`], and the first part of a key identifies the kind of row. An
+//! index row consists only of its key.
 //!
 //! | key | row |
 //! | - | - |
 //! | `account`, party | [`UsageRow`] |
 //! | `address`, address, conversation | index |
 //! | `conversation`, conversation | [`SummaryRow`] |
-//! | `invitation`, payer, conversation, watch sequence, beginner | index of the invitations for which nothing is signed |
+//! | `invitation`, payer, conversation, watch sequence, beginner | index of unsigned invitations |
 //! | `topic`, topic, conversation | index |
-//! | `work`, due time, conversation, payer | the due queue: index of the conversations that must be loaded |
+//! | `work`, due time, conversation, payer | the due queue: index of conversations to load |
 
 use conclave_crypto::RouterInstanceId;
 use serde::{Deserialize, Serialize};
@@ -21,44 +24,50 @@ use super::Party;
 use crate::store::{Corruption, Key, KeyPart, Row, Table};
 use crate::values::ConversationId;
 
-/// Stands in a key where a party would, for all strangers together.
+/// The key part that takes the place of a party in rows that cover all strangers together.
 const STRANGERS: &str = "strangers";
 
-/// What the engine must know about an entry without loading it. It changes in the commit that changes these facts.
+/// What a lazy engine needs to know about a conversation, pending invitation or contact without loading it.
+/// Updated in the same commit as the state that it summarises.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SummaryRow {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// Its canonical address.
+    /// The conversation's canonical address.
     pub address: String,
-    /// The address of the agent that began it.
+    /// The address of the agent that started the conversation.
     pub beginner: String,
-    /// That agent's party.
+    /// The party of the agent that started the conversation.
     pub beginner_party: Party,
     /// The other members' public keys, in base64url.
     pub keys: Vec<String>,
-    /// Its topic in base64url, once the secret is known.
+    /// The conversation's topic in base64url, or `None` until the conversation secret is known.
     pub topic: Option<String>,
     /// The other party of a direct conversation.
     pub peer: Option<Party>,
-    /// The party whose cache slots a load counts against: the peer, or a group's beginner. `None` for a stranger's conversation.
+    /// The party whose cache slots are used when the conversation is loaded: the peer, or the party that
+    /// started the group. `None` for a stranger's conversation.
     pub payer: Option<Party>,
-    /// The number of certified records; `None` while only the entry is stored.
+    /// The number of certified records, or `None` if only an invitation or contact is stored and the
+    /// conversation itself is not.
     pub records: Option<u64>,
-    /// The number of unfinished local posts.
+    /// The number of local posts that are not certified yet.
     pub unfinished: u64,
-    /// Whether the owner's choices and the quotas let the engine read it.
+    /// Whether the host application's consent and the quotas allow the engine to read the conversation's
+    /// topic.
     pub is_read: bool,
-    /// The watch sequence, if this is an invitation for which nothing is signed.
+    /// The `watch_sequence` of the conversation if it is a pending invitation for which the local agent has
+    /// signed nothing.
     pub invitation: Option<u64>,
-    /// Whether this is a known agent's invitation that waits for the owner's choice. It has no `payer` yet.
+    /// Whether this is an invitation from a known agent that is awaiting the host application's decision.
+    /// Such an invitation has no `payer` yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_known_waiting: bool,
-    /// What this entry adds to each party's usage. The stored name is an older word.
+    /// The amounts that this conversation adds to each party's usage. Stored under the legacy name `bill`.
     #[serde(rename = "bill")]
     pub charges: Vec<UsageRow>,
-    /// How far the topic was read.
+    /// How far the conversation's topic has been read.
     pub read_to: ReadTo,
     /// When the conversation must be loaded, even without new envelopes.
     pub due: Option<Due>,
@@ -67,8 +76,8 @@ row!(SummaryRow, Summaries, |row| SummaryRow::key_of(
     row.conversation_id
 ));
 
-/// The end of a topic when its conversation was last unloaded. This is not the cursor, which stays behind during a recovery
-/// and after junk.
+/// The position of a topic's end when its conversation was last unloaded. This differs from the cursor, which
+/// lags behind during recovery and after junk envelopes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReadTo {
@@ -76,56 +85,62 @@ pub struct ReadTo {
     pub instance: Option<RouterInstanceId>,
     /// The sequence id of the last envelope, or 0.
     pub position: u64,
-    /// When nothing was known to be missing, in milliseconds on the engine's clock.
+    /// The time at which the topic was known to be fully read, in milliseconds on the engine's clock.
     pub at_ms: u64,
-    /// When the last envelope came or the store last changed, on the same clock.
+    /// The time of the last incoming envelope or store change, in milliseconds on the engine's clock.
     pub active_ms: u64,
-    /// Whether a push subscription reports later envelopes.
+    /// Whether the topic has a push subscription that will report new envelopes.
     pub is_subscribed: bool,
-    /// Whether the conversation waited for a member.
+    /// Whether the conversation was waiting for another member when it was unloaded.
     pub is_waiting: bool,
 }
 
-/// A conversation's entry in the due queue.
+/// A conversation's entry in the due queue, which schedules when a lazy engine loads it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Due {
-    /// When to load it, in milliseconds on the engine's clock. 0 while it is loaded, so that a reset forgets no work.
+    /// When to load the conversation, in milliseconds on the engine's clock. It is 0 while the conversation
+    /// is loaded, so that pending work survives a reset.
     pub at_ms: u64,
-    /// Since when it has been due without progress. The longer that is, the later it is tried again.
+    /// The time since which the conversation has been due without making progress. The retry delay grows with
+    /// the time elapsed.
     pub since_ms: u64,
-    /// The loads in a row that ended in a reset within moments.
+    /// The number of consecutive loads that were followed almost immediately by a reset of the process.
     pub tries: u32,
 }
 
-/// One party's standing and its use of the store, added up over all summaries. The bytes are estimates.
+/// One party's standing (known or blocked) and storage usage, totalled over all summaries. Byte counts are
+/// estimates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct UsageRow {
-    /// `None` for all strangers together.
+    /// The party that the row describes, or `None` for all strangers together.
     pub party: Option<Party>,
-    /// When the owner first knew or blocked the party, or when the oldest stranger's conversation began.
+    /// When the party first became known or blocked. In the strangers' row, when the oldest conversation with
+    /// a stranger started.
     pub since_ms: Option<u64>,
-    /// The number of direct conversations in which the owner knows or has blocked the party.
+    /// The number of direct conversations in which the party is marked as known or blocked.
     #[serde(skip_serializing_if = "is_zero")]
     pub contacts: u64,
-    /// The direct conversations in which the owner has blocked the party.
+    /// The direct conversations in which the party is blocked.
     pub blocked: Vec<ConversationId>,
-    /// The bytes that the party's posts took when the owner last agreed to a new quota.
+    /// The size of the party's posts at the time the host application last granted it a new quota.
     pub agreed_bytes: u64,
-    /// The bytes that the owner's own posts have added to the party's quota.
+    /// The extra quota that the party has earned from the local agent's posts to it.
     pub earned_bytes: u64,
-    /// A party's own posts, or the strangers' conversations that have begun.
+    /// The size of the party's own posts. In the strangers' row, the size of their posts in conversations
+    /// whose first post is certified.
     pub used_bytes: u64,
-    /// Strangers' posts in the conversations that a party began, or the strangers' unfinished first posts.
+    /// The size of strangers' posts in conversations that the party started. In the strangers' row, the size
+    /// of their first posts that are not certified yet.
     pub unanswered_bytes: u64,
-    /// The open notices.
+    /// The size of the open post notices, whose posts are announced but not yet certified.
     pub notice_bytes: u64,
 }
 row!(UsageRow, Summaries, |row| UsageRow::key_of(row.party));
 
 impl UsageRow {
-    /// The zero usage of a party, or of all strangers.
+    /// Creates an empty usage row for a party, or for all strangers if `party` is `None`.
     pub fn of(party: Option<Party>) -> Self {
         UsageRow {
             party,
@@ -133,12 +148,12 @@ impl UsageRow {
         }
     }
 
-    /// The key of a party's usage. Its stored prefix is an older word.
+    /// Returns the key of a party's usage row. The prefix `account` is a legacy name.
     pub fn key_of(party: Option<Party>) -> Key {
         Key::of("account").with(payer_part(party))
     }
 
-    /// Adds one entry's charge.
+    /// Adds one summary's charge to the totals.
     pub fn add(&mut self, charge: &UsageRow) {
         self.since_ms = [self.since_ms, charge.since_ms].into_iter().flatten().min();
         self.agreed_bytes = self.agreed_bytes.max(charge.agreed_bytes);
@@ -147,7 +162,8 @@ impl UsageRow {
         self.change_bytes(charge, u64::saturating_add);
     }
 
-    /// Takes one entry's charge back. A party stays known, and keeps the quota that it was given, until its last contact goes.
+    /// Subtracts one summary's charge from the totals. The party stays known, and keeps its granted quota,
+    /// until its last contact is removed.
     pub fn subtract(&mut self, charge: &UsageRow) {
         self.contacts = self.contacts.saturating_sub(charge.contacts);
         if charge.contacts > 0 && self.contacts == 0 {
@@ -166,24 +182,24 @@ impl UsageRow {
 }
 
 impl SummaryRow {
-    /// The prefix of all summaries' keys.
+    /// Returns the key prefix shared by all summaries.
     pub fn prefix() -> Key {
         Key::of("conversation")
     }
 
-    /// The key of a conversation's summary.
+    /// Returns the key of a conversation's summary.
     pub fn key_of(conversation_id: ConversationId) -> Key {
         Self::prefix().with(conversation_id)
     }
 
-    /// The estimated bytes of the other members' open notices.
+    /// Returns the estimated size of the other members' open post notices.
     pub fn notice_bytes(&self) -> u64 {
-        // The charge of all strangers repeats that of the author.
+        // Skip the charge to all strangers, which duplicates the charges to the individual authors.
         let of_authors = self.charges.iter().filter(|charge| charge.party.is_some());
         of_authors.map(|charge| charge.notice_bytes).sum()
     }
 
-    /// The keys of its index rows.
+    /// Returns the keys of the index rows that point to this summary.
     pub fn index_keys(&self) -> Vec<Key> {
         let id = self.conversation_id;
         let mut keys = vec![Index::Address(&self.address).prefix().with(id)];
@@ -204,21 +220,22 @@ impl SummaryRow {
     }
 }
 
-/// A range of index rows.
+/// A range of rows in one of the secondary indexes over summaries.
 #[derive(Clone, Copy, Debug)]
 pub enum Index<'a> {
-    /// The entries at a canonical address.
+    /// The summaries with this canonical address.
     Address(&'a str),
-    /// The entry with this topic, in base64url.
+    /// The summary with this topic, given in base64url.
     Topic(&'a str),
-    /// The unsigned invitations of a contact, or of all strangers.
+    /// The unsigned invitations from one contact, or from all strangers if `None`.
     Invitations(Option<Party>),
-    /// All conversations that are due at some time, the earliest first. These are the last rows of the table.
+    /// The due queue: every conversation that has a due time, earliest first. These are the last rows of the
+    /// table.
     Work,
 }
 
 impl Index<'_> {
-    /// The prefix of the rows' keys.
+    /// Returns the key prefix shared by the rows in this range.
     pub fn prefix(self) -> Key {
         match self {
             Index::Address(address) => Key::new(["address", address]),
@@ -229,22 +246,23 @@ impl Index<'_> {
     }
 }
 
-/// What the key of an index row says.
+/// The fields encoded in the key of an index row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IndexRow {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The due time, or an invitation's watch sequence. Otherwise 0.
+    /// The due time in the due queue, the watch sequence in the invitation index, and 0 in other indexes.
     pub number: u64,
-    /// The payer of the work, or an invitation's beginner. Otherwise `None`.
+    /// The payer in the due queue, the party that started the conversation in the invitation index, and
+    /// `None` in other indexes.
     pub party: Option<Party>,
 }
 
 impl IndexRow {
-    /// Parses a key.
+    /// Parses the key of an index row.
     ///
     /// # Errors
-    /// [`Corruption`] if it names no conversation.
+    /// [`Corruption`] if the key does not contain a valid conversation id.
     pub fn parse(key: &Key) -> Result<Self, Corruption> {
         let text = |part: Option<&KeyPart>| match part {
             Some(KeyPart::Text(text)) => text.clone(),

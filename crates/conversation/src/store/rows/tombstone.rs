@@ -1,21 +1,25 @@
-//! The rows that remain of a forgotten conversation (decision 0082). They name it only by its id, which is a hash.
+//! The rows that remain after a conversation is forgotten (decision 0082). They identify it only by its id,
+//! which is a hash.
 //!
-//! Both are in [`Table::Tombstones`], and the first part of a key names the kind of row.
+//! Both kinds of row live in [`Table::Tombstones`], and the first part of a key identifies the kind.
 
 use serde::{Deserialize, Serialize};
 
 use crate::store::{Key, Row, Table};
 use crate::values::ConversationId;
 
-/// Says that a conversation was deleted. The store no longer knows what it signed there, so it never signs there again.
+/// A marker for a deleted conversation. The store no longer records what the local agent signed in it, so the
+/// agent must never sign in it again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TombstoneRow {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The local posts that are deleted so far, certified or not. Startup compares the rows with the counter of posts.
+    /// The number of local posts deleted so far, certified or not. Startup needs it to reconcile the stored
+    /// rows with the post counter.
     pub posts: u64,
-    /// The same for the deliveries.
+    /// The number of deliveries deleted so far. Startup needs it to reconcile the stored rows with the
+    /// delivery counter.
     pub deliveries: u64,
 }
 row!(TombstoneRow, Tombstones, |row| TombstoneRow::key_of(
@@ -23,31 +27,33 @@ row!(TombstoneRow, Tombstones, |row| TombstoneRow::key_of(
 ));
 
 impl TombstoneRow {
-    /// The prefix of all tombstones' keys.
+    /// Returns the key prefix shared by all tombstones.
     pub fn prefix() -> Key {
         Key::of("conversation")
     }
 
-    /// The key of a conversation's tombstone.
+    /// Returns the key of a conversation's tombstone.
     pub fn key_of(conversation_id: ConversationId) -> Key {
         Self::prefix().with(conversation_id)
     }
 }
 
-/// The certified records of a forgotten conversation that must still be deleted. The row is deleted with the last of them.
+/// The progress of deleting a forgotten conversation's certified records. This row is deleted together with
+/// the last record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DeletionRow {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// How many are left. They are deleted from the end, so these are the first of the chain.
+    /// The number of records left to delete. Deletion starts from the head, so the remaining records are a
+    /// prefix of the chain.
     pub records: u64,
 }
 row!(DeletionRow, Tombstones, |row| DeletionRow::prefix()
     .with(row.conversation_id));
 
 impl DeletionRow {
-    /// The prefix of these rows' keys.
+    /// Returns the key prefix shared by all deletion rows.
     pub fn prefix() -> Key {
         Key::of("deletion")
     }

@@ -9,27 +9,29 @@ use crate::binding::Epoch;
 use crate::store::{Key, Row, Table};
 use crate::values::{ConversationId, RecordHash};
 
-/// The state of a stored envelope. There is only one, because an accepted or discarded envelope is deleted.
+/// The state of an envelope in the outbox. There is only one state, because an envelope is deleted once it is
+/// accepted or discarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Disposition {
-    /// To be sent, or sent without a known outcome.
+    /// Not sent yet, or sent with an unknown outcome.
     Pending,
 }
 
-/// A complete signed envelope. It is never signed again or replaced.
+/// A complete, signed envelope in the outbox. It is never re-signed or replaced.
 ///
-/// The row is deleted once the Router accepts the envelope, because the Router then stores the message.
+/// The row is deleted once the Router accepts the envelope, because the Router stores the message from then
+/// on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OutboundRow {
     /// Sequence number in the order in which envelopes were stored, from 0.
     pub outbound_sequence: u64,
-    /// The envelope's MessageId.
+    /// The envelope's message id.
     pub outbound_id: MessageId,
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The envelope.
+    /// The signed envelope, as canonical JSON.
     pub canonical_signed_message: String,
     /// The epoch under which the message is published. It is stored so that a retry after a restart keeps it.
     pub epoch: Epoch,
@@ -37,7 +39,7 @@ pub struct OutboundRow {
     pub attempted: bool,
     /// The envelope's state.
     pub disposition: Disposition,
-    /// The version the envelope was signed under.
+    /// The wire version under which the envelope was signed.
     pub wire_version: WireVersion,
 }
 row!(OutboundRow, OutboundMessages, |row| OutboundRow::key_of(
@@ -46,7 +48,7 @@ row!(OutboundRow, OutboundMessages, |row| OutboundRow::key_of(
 ));
 
 impl OutboundRow {
-    /// The key of an envelope.
+    /// Returns the key of an outbox row.
     pub fn key_of(conversation_id: ConversationId, outbound_sequence: u64) -> Key {
         Key::of(conversation_id).with(outbound_sequence)
     }
@@ -58,11 +60,11 @@ impl OutboundRow {
 pub struct ObligationRow {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The staged record.
+    /// The hash of the staged record.
     pub record_hash: RecordHash,
-    /// Number in the order of creation, from 0.
+    /// Sequence number in the order in which obligations were created, from 0.
     pub obligation_sequence: u64,
-    /// The envelope that carries the copy; `None` until one is queued.
+    /// The id of the envelope that carries the copy of the record, or `None` until one is queued.
     pub outbound_id: Option<MessageId>,
 }
 row!(ObligationRow, DisseminationObligations, |row| Key::of(
@@ -70,7 +72,7 @@ row!(ObligationRow, DisseminationObligations, |row| Key::of(
 )
 .with(row.record_hash));
 
-/// How far one feed was read.
+/// The persisted read position of one feed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TransportCursorRow {
@@ -83,23 +85,25 @@ pub struct TransportCursorRow {
 }
 row!(TransportCursorRow, TransportCursors, |row| Key::of(row.feed));
 
-/// The owner's consent to a conversation.
+/// The host application's consent to taking part in a conversation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Consent {
     /// Another member sent an invitation. The engine's policy decides whether the conversation is read.
     #[serde(rename = "requested")]
     Invited,
-    /// The conversation is read whatever the policy, and each member's posts count against a quota of its own.
+    /// The conversation is read regardless of the policy, and each member's posts count against that member's
+    /// own quota.
     Admitted,
-    /// The owner accepted the conversation or posted into it. For a direct conversation: the other agent is known.
+    /// The host application has accepted the conversation or posted to it. In a direct conversation, this
+    /// also marks the other agent as known.
     Accepted,
-    /// Only for a direct conversation: the other agent is blocked.
+    /// The other agent is blocked. Applies only to direct conversations.
     Blocked,
 }
 
-/// A conversation whose topic the endpoint reads or may read: a stored one, a pending invitation, or the direct conversation with
-/// a known or blocked agent.
+/// A conversation whose topic the endpoint reads or may read: a stored conversation, a pending invitation, or
+/// the direct conversation with a known or blocked agent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WatchedConversationRow {
@@ -111,25 +115,30 @@ pub struct WatchedConversationRow {
     pub watch_sequence: u64,
     /// When the row was created, in milliseconds on the engine's clock.
     pub created_ms: u64,
-    /// The membership's descriptor; none once the conversation is stored and has a membership row.
+    /// The membership descriptor, or `None` once the conversation is stored and has its own membership row.
     pub canonical_membership: Option<String>,
-    /// The owner's consent.
+    /// The host application's consent to the conversation.
     pub consent: Consent,
-    /// Only for a direct conversation, under [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen): the other agent is
-    /// known, whatever the consent to this conversation is.
+    /// Whether the other agent is known, regardless of the consent to this conversation. Applies only to
+    /// direct conversations under [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_met: bool,
-    /// The secret that one of the first two named. The first two compute it and store none.
+    /// The conversation secret, as received from one of the two members with the lowest ids. Those two
+    /// members derive the secret themselves and store `None`.
     pub secret: Option<ConversationSecret>,
-    /// Whether the local agent ever signed a GENESIS, under any anchor. From then on the secret is final.
+    /// Whether the local agent has ever signed a GENESIS for this conversation, under any anchor. Once it
+    /// has, the secret can no longer change.
     pub has_signed: bool,
-    /// Whether the secret must still be named to the members that have not signed.
+    /// Whether the local agent still has to send the conversation secret to the members that have not signed
+    /// the GENESIS.
     pub owes_secret: bool,
-    /// The other members' topic signatures in base64url, until the first record is certified.
+    /// The other members' topic signatures in base64url, kept until the first record is certified.
     pub topic_signatures: Vec<String>,
-    /// For a contact: the bytes that its posts took when the owner last agreed to a new quota.
+    /// The size of the contact's posts at the time the host application last granted it a new quota. Applies
+    /// only to contacts.
     pub agreed_bytes: u64,
-    /// For a program that sleeps: the Router instance at which it last asked to catch up although nobody had written.
+    /// The Router instance under which a sleeping program last requested a catch-up without being prompted by
+    /// a message. Keeps it from repeating the request on every wake.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub asked_instance: Option<RouterInstanceId>,
 }
@@ -138,7 +147,7 @@ row!(WatchedConversationRow, WatchedConversations, |row| Key::of(
 ));
 
 impl WatchedConversationRow {
-    /// The row of a new invitation, without its membership.
+    /// Creates the row for a new invitation, leaving the membership unset.
     pub const fn invited(
         conversation_id: ConversationId,
         beginner_agent_id: AgentId,
@@ -162,7 +171,8 @@ impl WatchedConversationRow {
         }
     }
 
-    /// Whether the owner accepted the conversation, or knows or has blocked its other agent.
+    /// Returns whether the conversation has been accepted, or its other agent has been marked as known or
+    /// blocked.
     pub const fn is_decided(&self) -> bool {
         self.is_met || matches!(self.consent, Consent::Accepted | Consent::Blocked)
     }
@@ -184,7 +194,7 @@ pub enum Sequence {
 }
 
 impl Sequence {
-    /// The sequence's name in its row.
+    /// Returns the name under which the sequence is stored.
     pub const fn name(self) -> &'static str {
         match self {
             Sequence::Intent => "intent",
@@ -195,7 +205,7 @@ impl Sequence {
         }
     }
 
-    /// The key of the sequence's row.
+    /// Returns the key of the sequence's row.
     pub fn key(self) -> Key {
         Key::of(self.name())
     }
@@ -207,7 +217,7 @@ impl Sequence {
 pub struct SequenceRow {
     /// The sequence's name.
     pub name: String,
-    /// The number the next row gets.
+    /// The number to assign to the next row.
     pub next: u64,
 }
 row!(SequenceRow, Sequences, |row| Key::of(row.name.as_str()));

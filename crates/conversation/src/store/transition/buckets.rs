@@ -1,10 +1,11 @@
-//! Stores the levels of the leaky buckets. No promise of the protocol rests on their row, so nothing is read to check it.
+//! Stores the levels of the leaky buckets. No protocol guarantee depends on their row, so it is written
+//! without checking any preconditions.
 
 use super::{Decision, Read, ReadSet, Refusal};
 use crate::store::Row;
 use crate::store::rows::BucketsRow;
 
-/// Replace the stored buckets. Without any, their row is deleted.
+/// Replace the stored leaky bucket levels, or delete their row if there are no buckets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepBuckets {
     /// The new row.

@@ -9,10 +9,11 @@ use crate::store::rows::{
 };
 use crate::store::{Key, Row};
 
-/// Bind the store to an agent. Conflicts if the store is bound to a different agent or card.
+/// Bind the store to an agent. Fails with a conflict if the store is bound to a different agent or agent
+/// card.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BindIdentity {
-    /// The agent and its card.
+    /// The agent and its agent card.
     pub identity: IdentityBindingRow,
 }
 
@@ -26,7 +27,7 @@ impl BindIdentity {
     }
 }
 
-/// Record that another endpoint uses the agent's key. No engine opens the store afterwards.
+/// Record that another endpoint is using the agent's key. No engine will open the store afterwards.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RetireKey;
 
@@ -58,7 +59,7 @@ pub struct Foundation {
 }
 
 impl Foundation {
-    /// The initial state of the conversation, before any record is certified.
+    /// Returns the conversation's initial state, before any record is certified.
     pub fn state(&self) -> ConversationStateRow {
         ConversationStateRow {
             conversation_id: self.membership.conversation_id,
@@ -105,7 +106,7 @@ impl Foundation {
 /// Store a local post's intent. Nothing about the post is sent before this is durable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BindPostIntent {
-    /// The foundation, if the post creates the conversation.
+    /// The conversation's membership and genesis anchor, if this post creates the conversation.
     pub foundation: Option<Foundation>,
     /// The post.
     pub intent: PostIntentRow,

@@ -12,13 +12,14 @@ use crate::values::{ActionHash, AnchorHash, ConversationId, RecordHash};
 
 /// Store one signer's statement about a locked action, a staged record or a re-anchor candidate.
 ///
-/// An action signature requires the lock on that action, and a durability vote requires the staged record. The local
-/// agent's own durability vote also requires the lock, and that no re-anchor away from the record's anchor is staged.
+/// An action signature requires the lock on that action, and a durability vote requires the staged record.
+/// The local agent's own durability vote also requires the lock, and that no re-anchor away from the record's
+/// anchor is staged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MergeEvidence {
-    /// The statement.
+    /// The signature or vote to store.
     pub evidence: EvidenceRow,
-    /// The predecessor of the action or record the statement is about; none for GENESIS.
+    /// The predecessor of the action or record that the signature or vote refers to, or `None` for a GENESIS.
     pub previous_record_hash: Option<RecordHash>,
 }
 
@@ -97,22 +98,22 @@ impl MergeEvidence {
     }
 }
 
-/// Add one signer's statement to the row of a record that is certified already.
+/// Add a late signature or vote to the row of an already certified record.
 ///
-/// The local agent's own durability vote requires that no re-anchor away from the record's anchor is staged.
+/// The local agent's own durability vote is refused if a re-anchor away from the record's anchor is staged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AddLateEvidence {
     /// The conversation.
     pub conversation_id: ConversationId,
     /// The record's index in the chain.
     pub ordinal: u64,
-    /// The record.
+    /// The hash of the certified record.
     pub record_hash: RecordHash,
     /// Whether the statement is a signature on the record's action, or a vote for the record.
     pub kind: EvidenceKind,
     /// The member that signed.
     pub signer: AgentId,
-    /// The statement.
+    /// The signature or vote to add.
     pub statement: PackedStatement,
 }
 
@@ -161,13 +162,14 @@ impl AddLateEvidence {
     }
 }
 
-/// Whether the store is bound to this agent.
+/// Returns whether the store is bound to `agent`.
 fn is_local(reads: &ReadSet, agent: AgentId) -> Result<bool, Refusal> {
     let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
     Ok(identity.is_some_and(|identity| identity.agent_id == agent))
 }
 
-/// Fails if a re-anchor away from `anchor_hash` is staged, which forbids staging or voting for records under it.
+/// Fails if a re-anchor away from `anchor_hash` is staged, because records under that anchor may then no
+/// longer be staged or voted for.
 pub(super) fn require_no_candidate_away(
     reads: &ReadSet,
     conversation: &Key,

@@ -1,4 +1,4 @@
-//! Lock the one action that may be signed at a predecessor.
+//! Lock the single action that the local agent may sign as the successor of a given record.
 
 use super::{Decision, Foundation, Read, ReadSet, Refusal, Table, put_once, require_state, row_of};
 use crate::store::rows::{EvidenceRow, ProposalLockRow, StagedRecordRow};
@@ -12,7 +12,8 @@ fn require_consistent(lock: &ProposalLockRow) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// A certified action has no lock any more, so only the state prevents a second lock at its predecessor.
+/// Checks that the lock's predecessor is the conversation's head. An action's lock is deleted on
+/// certification, so only this check prevents a second lock at the same predecessor.
 fn require_at_head(reads: &ReadSet, lock: &ProposalLockRow) -> Result<(), Refusal> {
     if require_state(reads, lock.conversation_id)?.head_record_hash != lock.previous_record_hash {
         return Err(Refusal::Conflict("the conversation has another head"));
@@ -20,7 +21,8 @@ fn require_at_head(reads: &ReadSet, lock: &ProposalLockRow) -> Result<(), Refusa
     Ok(())
 }
 
-/// Lock the first candidate at the head. Another action there is a conflict.
+/// Lock the first proposed action at the conversation's head. Fails with a conflict if a different action is
+/// already locked there.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LockProposal {
     /// The lock.
@@ -42,10 +44,10 @@ impl LockProposal {
     }
 }
 
-/// Lock a GENESIS and store its foundation.
+/// Lock a GENESIS and store the new conversation's membership and genesis anchor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LockGenesis {
-    /// The foundation of the proposal.
+    /// The membership and genesis anchor of the proposed conversation.
     pub foundation: Foundation,
     /// The lock.
     pub lock: ProposalLockRow,
@@ -82,15 +84,16 @@ impl LockGenesis {
     }
 }
 
-/// Move a lock to an action that a quorum signed, and delete the old action's signatures. Fails if the old action
-/// is staged.
+/// Move a lock to an action that a quorum has signed, and delete the old action's signatures. Fails if the
+/// old action is staged.
 ///
-/// The whole certificate is stored with the lock, so that the endpoint cannot sign the second action after a crash.
+/// The complete certificate is stored with the lock, so that the endpoint cannot sign the new action after a
+/// crash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SupersedeLock {
     /// The action that loses its lock.
     pub superseded_action_hash: ActionHash,
-    /// The record hash of that action, under which it would be staged.
+    /// The record hash under which the superseded action would be staged.
     pub superseded_record_hash: RecordHash,
     /// The new lock.
     pub lock: ProposalLockRow,

@@ -34,21 +34,22 @@ pub use transport::{AdvanceCursor, UnwatchConversation, WatchConversation};
 
 macro_rules! transitions {
     ($($name:ident,)+) => {
-        /// One change of the store. Each variant holds the type of the same name.
+        /// One atomic change to the store. Each variant wraps the type of the same name.
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub enum Transition {
             $(#[doc = concat!("See [`", stringify!($name), "`].")] $name($name),)+
         }
 
         impl Transition {
-            /// The rows that [`Transition::decide`] needs.
+            /// Returns the reads whose results [`Transition::decide`] needs.
             pub fn reads(&self) -> Vec<Read> {
                 match self {
                     $(Self::$name(inner) => inner.reads(),)+
                 }
             }
 
-            /// Checks every precondition and returns the writes. After a refusal, write nothing.
+            /// Checks every precondition and returns the writes. If the transition is refused, the caller
+            /// must write nothing.
             pub fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
                 match self {
                     $(Self::$name(inner) => inner.decide(reads),)+
@@ -99,7 +100,7 @@ transitions! {
 }
 
 impl Transition {
-    /// The conversation whose summary this transition may change, if there is one.
+    /// Returns the conversation whose summary this transition may change, if any.
     pub(crate) fn changes_summary_of(&self) -> Option<ConversationId> {
         Some(match self {
             Self::BindPostIntent(bind) => bind.intent.conversation_id,
@@ -118,7 +119,7 @@ impl Transition {
         })
     }
 
-    /// The certified records among the [`reads`](Self::reads).
+    /// Returns the subset of [`reads`](Self::reads) that fetches certified records.
     pub(super) fn record_reads(&self) -> Vec<Read> {
         match self {
             Self::AddLateEvidence(late) => vec![late.record_read()],
@@ -129,10 +130,11 @@ impl Transition {
     }
 }
 
-/// Decides a batch that is committed in one transaction. Each transition sees the writes of those before it.
+/// Validates a batch of transitions that is committed in one transaction, and returns their outcomes and
+/// writes. Each transition sees the writes of the earlier ones.
 ///
-/// `reads` must contain the results of all the transitions' reads. An error gives the index of
-/// the refused transition; the caller must then write nothing.
+/// `reads` must contain the results of all the transitions' reads. An error carries the index of the refused
+/// transition, and the caller must then write nothing.
 pub(super) fn decide_batch(
     transitions: &[Transition],
     mut reads: ReadSet,
@@ -148,7 +150,7 @@ pub(super) fn decide_batch(
     Ok((outcomes, last_of_each_row(writes)))
 }
 
-/// Drops the writes that a later one replaces. A batch moves its cursor once for each message, for example.
+/// Keeps only the last write to each row. For example, a batch rewrites its cursor once per message.
 fn last_of_each_row(mut writes: Vec<Write>) -> Vec<Write> {
     let mut rows = BTreeSet::new();
     writes.reverse();
@@ -167,8 +169,8 @@ fn sequence_read(sequence: Sequence) -> Read {
     Read::Row(Table::Sequences, sequence.key())
 }
 
-/// Advances a sequence whose next number must be `number`. The engine is the only writer, so a mismatch means that this
-/// is not the store it was opened from.
+/// Returns the write that advances `sequence` past `number`, which must be its next number. The engine is the
+/// only writer, so a mismatch means that this is not the store it was opened from.
 fn take_number(reads: &ReadSet, sequence: Sequence, number: u64) -> Result<Write, Refusal> {
     let next = reads
         .get::<SequenceRow>(&sequence.key())?
@@ -183,7 +185,7 @@ fn take_number(reads: &ReadSet, sequence: Sequence, number: u64) -> Result<Write
     .put())
 }
 
-/// Stores a row that never changes. A different row at its key is a conflict.
+/// Stores an immutable row. Fails with a conflict if a different row already has its key.
 fn put_once<R: Row + PartialEq>(
     reads: &ReadSet,
     row: &R,
@@ -196,7 +198,7 @@ fn put_once<R: Row + PartialEq>(
     }
 }
 
-/// The state of a conversation, which must exist.
+/// Returns a conversation's state row, or refuses the transition if the conversation is not stored.
 fn require_state(reads: &ReadSet, id: ConversationId) -> Result<ConversationStateRow, Refusal> {
     reads
         .get(&Key::of(id))?

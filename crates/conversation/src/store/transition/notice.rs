@@ -1,11 +1,12 @@
-//! Transitions for open notices. No promise of the protocol rests on these rows, so nothing is read to check them.
+//! Transitions for open post notices. No protocol guarantee depends on these rows, so they are written
+//! without checking any preconditions.
 
 use super::{Decision, Read, ReadSet, Refusal, Table, Write};
 use crate::store::Row;
 use crate::store::rows::NoticeRow;
 use crate::values::ConversationId;
 
-/// Create or update an open notice.
+/// Create or update an open post notice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepNotice {
     /// The new row.
@@ -22,12 +23,12 @@ impl KeepNotice {
     }
 }
 
-/// Delete a notice. Committed together with the certified record of its post.
+/// Delete a post notice. Committed together with the certified record of its post.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CloseNotice {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The notice's number in the conversation.
+    /// The post notice's sequence number within the conversation.
     pub notice_sequence: u64,
 }
 

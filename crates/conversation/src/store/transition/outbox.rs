@@ -49,7 +49,8 @@ impl Enqueue {
     }
 }
 
-/// Add the envelope that fulfils an obligation to the outbox. An obligation has one envelope at a time.
+/// Queue the envelope that fulfils an obligation to send a record copy. An obligation has at most one
+/// envelope at a time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AttachObligation {
     /// The record whose copy the envelope carries.
@@ -90,14 +91,15 @@ impl AttachObligation {
     }
 }
 
-/// Mark an envelope as attempted. `Existing` means that it already was, so this attempt is a retry.
+/// Mark an envelope's send as attempted. The outcome `Existing` means that it was already marked, so this
+/// attempt is a retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BeginOutbound {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The envelope's number.
+    /// The envelope's sequence number in the outbox.
     pub outbound_sequence: u64,
-    /// The envelope.
+    /// The envelope's message id.
     pub outbound_id: MessageId,
 }
 
@@ -127,14 +129,14 @@ impl BeginOutbound {
     }
 }
 
-/// Delete an envelope that the Router accepted. Repeating this has no effect.
+/// Delete an envelope that the Router has accepted. Idempotent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CompleteOutbound {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The envelope's number.
+    /// The envelope's sequence number in the outbox.
     pub outbound_sequence: u64,
-    /// The envelope.
+    /// The envelope's message id.
     pub outbound_id: MessageId,
 }
 

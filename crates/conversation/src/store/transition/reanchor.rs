@@ -1,7 +1,7 @@
 //! Stage, complete or adopt a re-anchor, and restart a conversation that has no record yet.
 //!
-//! Completing a re-anchor deletes all candidates that leave the same anchor, and their votes. They can never complete
-//! once that anchor is no longer current.
+//! Completing a re-anchor deletes all candidates that leave the same anchor, and their votes. They can never
+//! complete once that anchor is no longer current.
 
 use super::{Decision, Read, ReadSet, Refusal, Table, Write, require_state, row_of};
 use crate::store::rows::{
@@ -20,11 +20,11 @@ pub struct HeadLock {
     pub record_hash: RecordHash,
 }
 
-/// Stage a re-anchor candidate before voting for it. Fails if another candidate has the same anchor and instance,
-/// or a successor of the head is staged.
+/// Stage a re-anchor candidate before voting for it. Fails if another candidate has the same previous anchor
+/// and Router instance, or if a successor of the head is staged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StageReanchor {
-    /// The candidate, not completed.
+    /// The re-anchor candidate, which must not be completed yet.
     pub candidate: ReanchorRow,
     /// The action locked at the selected head, if any.
     pub locked: Option<HeadLock>,
@@ -72,13 +72,14 @@ impl StageReanchor {
 /// Make a completed re-anchor the current anchor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaveAnchor {
-    /// The re-anchor, with its completion.
+    /// The completed re-anchor.
     pub reanchor: ReanchorRow,
     /// The new anchor.
     pub anchor: AnchorRow,
     /// The action locked at the selected head. Its lock and all related rows are deleted.
     pub released: Option<HeadLock>,
-    /// Whether another member completed the re-anchor. If not, its candidate must be staged here.
+    /// Whether another member completed the re-anchor. If not, its candidate must already be staged in this
+    /// store.
     pub adopted: bool,
 }
 
@@ -166,7 +167,8 @@ impl LeaveAnchor {
         Ok(Decision::applied(writes))
     }
 
-    /// Removes the lock at the selected head with its signatures, its staged record, that record's votes and obligation.
+    /// Appends the writes that delete the lock at the selected head, the locked action's signatures, and its
+    /// staged record with that record's votes and obligation.
     fn release(&self, reads: &ReadSet, released: &HeadLock, writes: &mut Vec<Write>) -> Result<(), Refusal> {
         let id = self.reanchor.conversation_id;
         let record = Key::of(id).with(released.record_hash);
@@ -186,7 +188,8 @@ impl LeaveAnchor {
     }
 }
 
-/// Replace an empty conversation's genesis anchor. Keeps its posts; deletes locks, records and evidence.
+/// Replace the genesis anchor of a conversation that has no certified record. Keeps its pending posts, and
+/// deletes its locks, staged records and evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestartEmpty {
     /// The membership, exactly as stored.

@@ -1,4 +1,4 @@
-//! Staging a record, and certifying it. Also the MAC and the pages of old records.
+//! Transitions that stage and certify records, and that maintain the MAC and the pages of old records.
 
 use super::evidence::require_no_candidate_away;
 use super::{
@@ -52,35 +52,35 @@ impl StageRecord {
     }
 }
 
-/// The result of certifying a record, which depends on who wrote the post.
+/// The effect of certifying a record, which depends on who wrote the post.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Completion {
-    /// A local post is finished. The author gets no delivery.
+    /// A pending local post is completed. Posts are not delivered to their own author.
     LocalPost,
     /// A remote post becomes a pending delivery.
     Delivery(DeliveryState),
 }
 
-/// Append a record to the certified chain. Its one row replaces its lock, staged core, evidence, obligation and
-/// intent.
+/// Append a record to the certified chain. A single row replaces the record's lock, staged core, evidence,
+/// obligation and post intent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertifyRecord {
     /// The record.
     pub record: StagedRecordRow,
-    /// Its index in the chain.
+    /// The record's index in the chain.
     pub ordinal: u64,
-    /// Its action signatures and durability votes. They must include all that are stored.
+    /// The record's action signatures and durability votes. Must include all those that are already stored.
     pub evidence: Vec<EvidenceRow>,
-    /// The stored form of that record and that evidence.
+    /// The record and its evidence in their packed storage form.
     pub packed: PackedRecord,
-    /// Whether it finishes a local post or creates a delivery.
+    /// Whether certification completes a local post or creates a delivery.
     pub completion: Completion,
     /// Whether the record arrived with both certificates. If not, it must be staged already.
     pub received_whole: bool,
 }
 
 impl CertifyRecord {
-    /// The key prefixes of the record's signatures and of its votes.
+    /// Returns the key prefixes of the record's action signatures and of its durability votes.
     fn evidence_prefixes(&self) -> [Key; 2] {
         let record = &self.record;
         [
@@ -158,7 +158,8 @@ impl CertifyRecord {
         Ok(Decision::applied(writes))
     }
 
-    /// Returns the writes that delete the record's rows of evidence. No stored statement may be lost or replaced.
+    /// Returns the writes that delete the record's evidence rows. Fails if the certificates would lose or
+    /// replace a stored signature or vote.
     fn replace_evidence(&self, reads: &ReadSet) -> Result<Vec<Write>, Refusal> {
         let record = &self.record;
         let is_about_it = |row: &EvidenceRow| {
@@ -195,7 +196,8 @@ impl CertifyRecord {
         Ok(writes)
     }
 
-    /// Returns the record's origin, and the write that finishes the local post or counts the delivery.
+    /// Returns the record's origin, and the write that either deletes the local post's intent or advances the
+    /// delivery counter.
     fn complete(&self, reads: &ReadSet, is_local: bool) -> Result<(Origin, Write), Refusal> {
         match self.completion {
             Completion::LocalPost if !is_local => Err(Refusal::InvalidInput("a remote post is delivered")),
@@ -243,7 +245,8 @@ impl KeepMac {
     }
 }
 
-/// Store the page of 64 certified records. It follows from them, so nothing is read to check it.
+/// Store a page row, which summarises 64 certified records. The page is derived from those records, so it is
+/// written without checking any preconditions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepPage {
     /// The page.
@@ -260,7 +263,7 @@ impl KeepPage {
     }
 }
 
-/// Delete a page that is not sound, so that the next load verifies its records.
+/// Delete an invalid page row, so that the next load verifies the records that it covered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DropPage {
     /// The conversation.
@@ -302,7 +305,8 @@ fn position_reads(record: &StagedRecordRow) -> Vec<Read> {
     ]
 }
 
-/// Checks that the record extends the head and anchor, its action is locked, and no re-anchor is staged.
+/// Checks that the record extends the head under the current anchor, that its action is locked, and that no
+/// re-anchor is staged.
 fn require_position(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), Refusal> {
     require_extends_head(&require_state(reads, record.conversation_id)?, record)?;
     require_lock(reads, record)?;

@@ -1,29 +1,32 @@
-//! Writes a conversation's summary, and updates its index rows and the parties' usage totals in the same commit (decision 0074).
+//! Writes a conversation's summary, and updates its index rows and the parties' usage totals in the same
+//! commit (decision 0074).
 
 use super::{Decision, Read, ReadSet, Refusal, Table, Write, row_of};
 use crate::store::Row;
 use crate::store::rows::{SummaryRow, UsageRow};
 use crate::values::ConversationId;
 
-/// Create, replace or delete an entry's summary. Committed together with the changes that it describes.
+/// Create, replace or delete the summary of a conversation, pending invitation or contact. Committed together
+/// with the changes that it describes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepSummary {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The summary exactly as stored. So an engine that takes a stored conversation for a new one is refused.
+    /// The previous summary, exactly as stored. Checking it stops an engine that has mistaken a stored
+    /// conversation for a new one.
     pub before: Option<Box<SummaryRow>>,
-    /// The new summary; `None` if the entry is dropped.
+    /// The new summary, or `None` to delete the summary.
     pub after: Option<Box<SummaryRow>>,
 }
 
 impl KeepSummary {
-    /// Whether the conversation keeps its entry in the due queue.
+    /// Returns whether the conversation's entry in the due queue is unchanged.
     pub(crate) fn keeps_due(&self) -> bool {
         let due = |row: &Option<Box<SummaryRow>>| row.as_ref().map(|row| row.due);
         due(&self.before) == due(&self.after)
     }
 
-    /// The charges before and after, or nothing if they are equal.
+    /// Returns the old and new usage charges, or two empty slices if they are equal.
     fn charges(&self) -> [&[UsageRow]; 2] {
         let charges = [&self.before, &self.after].map(|row| row.as_ref().map_or(&[][..], |row| &row.charges));
         if charges[0] == charges[1] {
@@ -68,7 +71,8 @@ impl KeepSummary {
                 .filter(of_party)
                 .for_each(|charge| usage.subtract(charge));
             new.iter().filter(of_party).for_each(|charge| usage.add(charge));
-            // An empty row would still name the party of a forgotten conversation.
+            // Delete an empty usage row, which would otherwise still identify the party of a forgotten
+            // conversation.
             let is_empty = usage == UsageRow::of(party);
             writes.push(if is_empty { usage.delete() } else { usage.put() });
         }

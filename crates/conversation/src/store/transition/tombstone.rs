@@ -1,6 +1,7 @@
-//! Deletes a conversation for ever (decision 0082): first all but its certified records, then those a page at a time.
+//! Deletes a conversation permanently (decision 0082): first everything except its certified records, then
+//! the records, one page at a time.
 //!
-//! Neither transition refuses a damaged row of the conversation, so such a conversation can be deleted too.
+//! Both transitions tolerate damaged rows in the conversation, so a corrupt conversation can be deleted too.
 
 use super::{Decision, Read, ReadSet, Refusal, Table, Write, row_of};
 use crate::store::rows::{
@@ -9,12 +10,13 @@ use crate::store::rows::{
 use crate::store::{Key, Row};
 use crate::values::ConversationId;
 
-/// Replace a conversation by its tombstone. Only its certified records and their pages stay, for [`DeleteRecords`].
+/// Replace a conversation with its tombstone. Only its certified records and their pages remain, for
+/// [`DeleteRecords`] to remove.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ForgetConversation {
     /// The conversation, pending invitation or contact.
     pub conversation_id: ConversationId,
-    /// The number of its certified records.
+    /// The number of certified records in the conversation.
     pub records: u64,
 }
 
@@ -54,12 +56,12 @@ impl ForgetConversation {
 /// Delete the last page of a forgotten conversation's certified records, and count them in its tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeleteRecords {
-    /// The row exactly as stored.
+    /// The conversation's deletion row, exactly as stored.
     pub deletion: DeletionRow,
 }
 
 impl DeleteRecords {
-    /// The row afterwards; `None` if no record is left.
+    /// Returns the deletion row as it will be after this transition, or `None` if no records will remain.
     pub(crate) fn rest(&self) -> Option<DeletionRow> {
         let records = self.page() * PAGE_RECORDS;
         (records > 0).then_some(DeletionRow {
@@ -102,7 +104,8 @@ impl DeleteRecords {
         let key = RecordPageRow::key_of(id, self.page());
         let mut writes = vec![Write::Delete { table, key }];
         for key in self.record_keys() {
-            // Expected: a damaged row is not counted. Only a lazy engine runs with one, and it compares no counts.
+            // Expected: a damaged row goes uncounted. Only a lazy engine can run with a damaged row, and it
+            // never checks these counts.
             if let Ok(Some(row)) = reads.get::<CertifiedRecordRow>(&key) {
                 let count = match row.origin {
                     Origin::Local(_) => &mut tombstone.posts,
@@ -127,7 +130,8 @@ pub(super) fn is_forgotten(reads: &ReadSet, id: ConversationId) -> Result<bool, 
     Ok(reads.get::<TombstoneRow>(&TombstoneRow::key_of(id))?.is_some())
 }
 
-/// The tables whose keys begin with a conversation's id, and in which a conversation has few rows.
+/// Returns the tables from which a forgotten conversation is deleted in a single commit: those that are keyed
+/// by conversation id and hold few rows per conversation.
 fn tables_deleted_at_once() -> impl Iterator<Item = Table> {
     Table::ALL.into_iter().filter(|table| match table {
         Table::Memberships
@@ -143,7 +147,7 @@ fn tables_deleted_at_once() -> impl Iterator<Item = Table> {
         | Table::TransportCursors
         | Table::WatchedConversations
         | Table::Notices => true,
-        // `DeleteRecords` and `KeepSummary` delete these.
+        // `DeleteRecords` and `KeepSummary` delete the conversation's rows from these tables.
         Table::CertifiedRecords | Table::RecordPages | Table::Summaries => false,
         Table::SchemaMeta
         | Table::IdentityBinding

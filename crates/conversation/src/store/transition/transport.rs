@@ -31,7 +31,8 @@ impl AdvanceCursor {
     }
 }
 
-/// Create or update the row of a conversation, pending invitation or contact. A secret cannot change once a GENESIS is signed.
+/// Create or update the row of a conversation, pending invitation or contact. The conversation secret cannot
+/// change once a GENESIS has been signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WatchConversation {
     /// The new row.
@@ -65,7 +66,7 @@ impl WatchConversation {
     }
 }
 
-/// Delete a pending invitation and its cursor. Conflicts if the conversation is stored.
+/// Delete a pending invitation and its cursor. Fails with a conflict if the conversation itself is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnwatchConversation {
     /// The conversation.

@@ -1,8 +1,10 @@
-//! A priority queue of the conversations that must be loaded, earliest first. Start at `DueQueue::choose`.
+//! A priority queue of the conversations that are due to be loaded, earliest first. Start at
+//! `DueQueue::choose`.
 //!
-//! The queue itself is an index in the store ([`Index::Work`]). This type scans it a few pages at a time, and gives the
-//! free cache slots to the due rows. For fairness, each party (a user, or an agent without one) may take only a fraction of
-//! the slots, and all strangers count as one party. The rows of a party at its limit wait for a later scan.
+//! The queue itself is an index in the store ([`Index::Work`]). `DueQueue` scans it a few pages at a time,
+//! and assigns the free cache slots to the due rows. For fairness, each party (a user, or an agent without a
+//! user) may take only a fraction of the slots, and all strangers count as one party. The rows of a party
+//! that is at its limit are left for a later scan.
 
 use std::iter::repeat_n;
 
@@ -14,35 +16,38 @@ use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
 use crate::store::{Corruption, Key, Read, Source, Table};
 use crate::values::ConversationId;
 
-/// The sizes of the pages that one tick reads. Most ticks need only the first few rows of the queue.
+/// The sizes of the successive pages that one tick reads from the due queue. Most ticks need only the first
+/// few rows.
 const PAGE_ROWS: [u32; 3] = [4, 64, 256];
 
-/// One scan of the queue. Each tick continues where the last one stopped, so a party with thousands of due conversations
-/// cannot hide those behind them.
+/// The state of one pass over the due queue. Each tick resumes where the previous one stopped, so a party
+/// with thousands of due conversations cannot starve the ones queued behind them.
 #[derive(Debug, Default)]
 struct Scan {
-    /// The cursor: the last key that was read.
+    /// The last key that was read, after which the scan resumes.
     after: Option<Key>,
-    /// Whether a row was added during the scan, or was chosen and then not loaded. It may lie before `after`.
+    /// Whether the scan may have missed a row before `after`, because a row was added during the scan, or was
+    /// chosen and then not loaded.
     is_outdated: bool,
-    /// The parties that had no slot left. `None` stands for all strangers.
+    /// The parties whose rows were skipped because they had reached their slot limit. `None` stands for all
+    /// strangers.
     at_limit: Vec<Option<Party>>,
 }
 
-/// The in-memory state of the queue's reader.
+/// The in-memory state for scanning the stored queue of conversations that are due to be loaded.
 #[derive(Debug, Default)]
 pub(super) struct DueQueue {
     scan: Scan,
-    /// The parties whose rows the last complete scan had to skip.
+    /// The parties whose rows the last complete scan skipped because they had reached their slot limit.
     waiting: Vec<Option<Party>>,
-    /// Whether a conversation is due, and all slots are taken.
+    /// Whether a conversation is due while all slots are taken.
     is_full: bool,
-    /// When the queue is worth reading again.
+    /// The time at which the queue should next be scanned.
     next_ms: Option<u64>,
 }
 
 impl DueQueue {
-    /// Notes that the queue has a conversation that is due at this time.
+    /// Records that a conversation due at `at_ms` was added to the queue.
     pub(super) fn on_added(&mut self, at_ms: u64) {
         self.scan.is_outdated |= self.scan.after.is_some();
         self.on_due(at_ms);
@@ -56,20 +61,22 @@ impl DueQueue {
         self.next_ms
     }
 
-    /// Whether a due conversation waits for a slot that this party has.
+    /// Returns whether a due conversation is waiting for a slot held by `payer`, because either the cache is
+    /// full or that party is at its limit.
     pub(super) fn is_contended(&self, payer: Option<Party>) -> bool {
         self.is_full || self.waiting.contains(&payer)
     }
 
-    /// Whether a due conversation waits to be chosen.
+    /// Returns whether any due conversation is waiting to be chosen. Strangers' conversations that are held
+    /// back by their slot limit count only if `with_strangers` is set.
     pub(super) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
         let counts = |payer: &Option<Party>| with_strangers || payer.is_some();
         self.is_full || self.waiting.iter().any(counts) || self.next_ms.is_some_and(|at_ms| at_ms <= now_ms)
     }
 
-    /// Returns the due conversations that get some of the `slots`. `taken` has the party of each slot that is in use.
-    /// `is_skipped` names the conversations whose rows are out of date: the loaded ones, and those that this batch has
-    /// changed.
+    /// Assigns the free slots to due conversations, and returns those conversations. `slots` is the cache's
+    /// capacity, and `taken` lists the party of each slot in use. `is_skipped` identifies the conversations
+    /// whose rows are stale because they are loaded or were changed by the current batch.
     pub(super) fn choose(
         &mut self,
         source: &dyn Source,
@@ -96,7 +103,7 @@ impl DueQueue {
                     return Ok(chosen);
                 }
                 if is_skipped(&row.conversation_id) {
-                    // Only the cursor moves.
+                    // The row is stale, so just advance the cursor.
                 } else if taken.len() >= slots {
                     self.is_full = true;
                     self.on_due(now_ms + CONTENDED_TICK_MS);
@@ -129,7 +136,7 @@ impl DueQueue {
     }
 }
 
-/// Reads the summary that a row of the queue points to.
+/// Reads the summary and due time of a conversation listed in the due queue.
 fn read_due(source: &dyn Source, id: ConversationId) -> Result<(Due, SummaryRow), OpenError> {
     let key = SummaryRow::key_of(id);
     let summary: Option<SummaryRow> = source

@@ -1,16 +1,19 @@
 //! One entry of the conversation cache, and the eviction policy. Start at `CacheEntry::plan_eviction`.
 //!
-//! A conversation is normally evicted when it has nothing to read or send, and has been idle for some seconds. If others
-//! wait for its slot, it is evicted sooner, and at the end of its time slice even if it is busy. While a caller waits for
-//! it, it is *pinned*: only closing the engine evicts it.
+//! A conversation is normally evicted when it has nothing to read or send and has been idle for a few
+//! seconds. If other conversations are waiting for its slot, it is evicted sooner, and at the end of its time
+//! slice even if it is busy. While a caller is waiting on it, it is *pinned*, and only closing the engine
+//! evicts it.
 //!
-//! Eviction loses no data, because the store has everything. But it drops the conversation's timers. So the entry computes
-//! when unfinished work is *due* again, with exponential backoff, and writes that time into the conversation's summary row.
-//! While the conversation is cached, its summary says "due at once", so that it is loaded again after a reset (a crash).
-//! `tries` counts the loads in a row that ended in a reset, to detect a crash loop.
+//! Eviction loses no data, because everything is in the store, but it does drop the conversation's timers.
+//! The entry therefore computes when unfinished work is *due* again, with exponential backoff, and writes
+//! that time to the conversation's summary row. While the conversation is cached, its summary marks it as due
+//! immediately, so that it is reloaded after a reset (a crash). `tries` counts the consecutive loads that
+//! ended in a reset, to detect a crash loop.
 //!
-//! Not every envelope causes a webhook. A member adds a *nudge*, an envelope that does, only if it thinks that we sleep. So
-//! the topic must be read until the *quiet time* (`QUIET_MS`) after its last envelope has passed.
+//! Not every envelope triggers a webhook. A member adds a *nudge*, an envelope that does trigger one, only if
+//! it believes that the local agent is asleep. The engine must therefore keep reading a topic for a *quiet
+//! period* (`QUIET_MS`) after its last envelope.
 
 use conclave_crypto::RouterInstanceId;
 
@@ -20,61 +23,67 @@ use crate::engine::io::timing::{
 };
 use crate::store::rows::{Due, ReadTo, SummaryRow};
 
-/// How urgently a conversation's slot is needed.
+/// How urgently a loaded conversation's cache slot is needed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Pressure {
     None,
-    /// Another conversation waits for the slot, or the cache is over its capacity.
+    /// Another conversation is waiting for the slot, or the cache is over capacity.
     Contended,
-    /// The loaded conversations have too many notices, and this one must give way at once.
+    /// The loaded conversations hold too many post notices, so this one must be evicted immediately.
     Overflow,
     /// The engine is about to close.
     Closing,
 }
 
-/// What the eviction policy must know about a loaded conversation.
+/// The state of a loaded conversation that the eviction policy depends on.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ConversationFacts {
-    /// A caller waits for one of its posts, or a read of the store is on its way.
+    /// Whether a caller is waiting for one of the conversation's posts, or a store read is in flight.
     pub(crate) is_pinned: bool,
-    /// It has something to send that needs no other member.
+    /// Whether the conversation has something that it can send without waiting for another member.
     pub(crate) is_sending: bool,
-    /// It has a topic that should be read.
+    /// Whether the conversation has a topic that should be read.
     pub(crate) has_feed: bool,
-    /// The position of that topic's last envelope, if the engine has read the topic to its end.
+    /// The position of the last envelope on the conversation's topic, if the engine has read the topic to its
+    /// end.
     pub(crate) head: Option<(RouterInstanceId, u64)>,
     pub(crate) is_recovering: bool,
-    /// The app has not acknowledged one of its deliveries.
+    /// Whether the conversation has deliveries that the host has not acknowledged.
     pub(crate) has_deliveries: bool,
-    /// It waits for a member.
+    /// Whether the conversation is waiting for another member.
     pub(crate) is_waiting: bool,
-    /// It waits, and a nudge could wake one of its members.
+    /// Whether the conversation is waiting for another member, and a nudge could wake one of its members.
     pub(crate) needs_nudge: bool,
-    /// It is not read, because a quota is used up or the owner has not accepted it. That can change while it is evicted.
+    /// Whether reading is suspended because a quota is exhausted or the host has not accepted the
+    /// conversation. This can change while the conversation is evicted.
     pub(crate) lacks_room: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// The check for a due nudge has not run yet. It waits for a connection to the Router.
+    /// The conversation is loaded, but has not yet been checked for whether to nudge its members. That check
+    /// waits for a connection to the Router.
     JustLoaded,
     Cached,
-    /// It is evicted at the end of the batch, unless it is used before that. Has the values for its final summary.
+    /// The conversation will be evicted at the end of the batch, unless it is used before then. Holds the
+    /// values for its final summary.
     Evicting(ReadTo, Option<Due>),
 }
 
 /// The cache's bookkeeping for one loaded conversation.
 #[derive(Debug)]
 pub(crate) struct CacheEntry {
-    /// The summary that was last written. `None` in a negative entry: the store has no such conversation.
+    /// The summary that was last written, or `None` for a negative entry, which caches that the store has no
+    /// such conversation.
     summary: Option<SummaryRow>,
-    /// How far the topic was read. This and `due` go into the next summary.
+    /// How far the topic has been read. This and `due` are copied into the next summary.
     read_to: ReadTo,
     due: Due,
     phase: Phase,
     loaded_ms: u64,
     used_ms: u64,
-    /// The highest position on the topic that a webhook, or the periodic sweep for lost webhooks, has reported.
+    /// The highest position on the topic that a webhook, or the periodic sweep for lost webhooks, has
+    /// reported.
     reported_position: u64,
     is_pinned: bool,
 }
@@ -87,7 +96,8 @@ impl CacheEntry {
             ..ReadTo::default()
         };
         let mut read_to = summary.as_ref().map_or(never_read, |summary| summary.read_to);
-        // An eviction would have replaced "due at once" (0). So the engine was reset, perhaps just after an envelope.
+        // An eviction would have overwritten the due time of 0 ("immediately"), so the engine must have been
+        // reset, possibly just after an envelope arrived.
         if due.is_some_and(|due| due.at_ms == 0) {
             read_to.active_ms = now_ms;
         }
@@ -115,7 +125,8 @@ impl CacheEntry {
         self.loaded_ms
     }
 
-    /// Copies this entry's read position and due time into the new summary. Returns the old summary and the new one.
+    /// Replaces the summary with `next`, after copying this entry's read position and due time into it.
+    /// Returns the old and the new summary.
     pub(super) fn replace_summary(&mut self, mut next: Option<SummaryRow>) -> [Option<SummaryRow>; 2] {
         if let Some(next) = &mut next {
             let has_moved = self.summary.as_ref().is_none_or(|last| last.topic != next.topic);
@@ -123,7 +134,8 @@ impl CacheEntry {
                 (self.read_to.instance, self.read_to.position) = (None, 0);
             }
             self.read_to.is_subscribed &= next.is_read && !has_moved;
-            // Storing the time of each envelope would rewrite the summary with every step. A reset counts as activity anyway.
+            // Keep the old activity time, because storing the time of each envelope would rewrite the summary
+            // on every step. A reset counts as activity anyway.
             let active_ms = self.summary.as_ref().map_or(0, |last| last.read_to.active_ms);
             next.read_to = ReadTo {
                 active_ms,
@@ -134,7 +146,8 @@ impl CacheEntry {
         [std::mem::replace(&mut self.summary, next.clone()), next]
     }
 
-    /// Returns the old summary, and the final one that the eviction was planned with.
+    /// Consumes the entry, and returns the last written summary and the final summary, which has the values
+    /// from the planned eviction.
     pub(super) fn evict(self) -> [Option<SummaryRow>; 2] {
         let mut last = self.summary.clone();
         if let (Some(last), Phase::Evicting(read_to, due)) = (&mut last, self.phase) {
@@ -143,7 +156,8 @@ impl CacheEntry {
         [self.summary, last]
     }
 
-    /// Notes that the app has asked about the conversation, or that it has new work. Cancels a planned eviction.
+    /// Marks the conversation as used, because the host has queried it or it has new work. Cancels a planned
+    /// eviction.
     pub(crate) fn on_use(&mut self, now_ms: u64) {
         self.used_ms = now_ms;
         if self.is_evicting() {
@@ -151,7 +165,8 @@ impl CacheEntry {
         }
     }
 
-    /// Notes an envelope. One that was read before the last eviction can come again, and does not count as activity.
+    /// Records a received envelope. An envelope that was already read before the last eviction may be
+    /// redelivered, and does not count as activity.
     pub(crate) fn on_envelope(&mut self, instance: RouterInstanceId, position: u64, now_ms: u64) {
         self.on_use(now_ms);
         if self.read_to.instance != Some(instance) || position > self.read_to.position {
@@ -159,13 +174,15 @@ impl CacheEntry {
         }
     }
 
-    /// Notes a new envelope or a change of the store.
+    /// Records activity (a new envelope or a change to the store), which restarts the quiet period before
+    /// eviction.
     pub(crate) fn on_activity(&mut self, now_ms: u64) {
         self.on_use(now_ms);
         self.read_to.active_ms = now_ms;
     }
 
-    /// Notes a certified post or an acknowledgment. Restarts the backoff, and the count of tries that leads to quarantine.
+    /// Records progress (a certified post or an acknowledgment), which resets the backoff and the count of
+    /// load attempts that leads to quarantine.
     pub(crate) fn on_progress(&mut self, now_ms: u64) {
         (self.due.since_ms, self.due.tries) = (now_ms, 0);
     }
@@ -175,30 +192,32 @@ impl CacheEntry {
         self.on_use(now_ms);
     }
 
-    /// Notes that webhooks now report the topic's envelopes. An envelope from just before that gets none and may still be
-    /// on its way, so the quiet time begins again.
+    /// Records that the topic now has a push subscription. An envelope published just before the subscription
+    /// triggers no webhook and may still be in flight, so the quiet period before eviction restarts.
     pub(super) fn on_subscribed(&mut self, now_ms: u64) {
         if !std::mem::replace(&mut self.read_to.is_subscribed, true) {
             self.on_activity(now_ms);
         }
     }
 
-    /// Completes the load and returns whether a nudge is due, or `None` if the load was completed before. A nudge is due
-    /// when nothing has happened for a day, because a member may have missed its webhook.
+    /// Marks the load as complete and returns whether to nudge the members, or `None` if the load was already
+    /// complete. A nudge is due after a day without activity, because a member may have missed its webhook.
     pub(super) fn complete_load(&mut self, now_ms: u64) -> Option<bool> {
         (self.phase == Phase::JustLoaded).then(|| {
             self.phase = Phase::Cached;
-            // Reading our own nudge back counts as activity, so no second one follows within a day.
+            // Reading back our own nudge counts as activity, so at most one is sent per day.
             self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms
         })
     }
 
-    /// Whether its last loads ended in resets, and this one may still do so.
+    /// Returns whether the conversation's recent loads ended in resets (crashes), and the current load has
+    /// not yet proved stable.
     pub(super) fn is_suspect(&self) -> bool {
         super::quarantine::is_suspect(self.due.tries)
     }
 
-    /// Whether it counts against the capacity. A pinned entry does not, or posts to absent members could block all slots.
+    /// Returns whether the entry counts against the cache's capacity. Pinned entries do not, because posts to
+    /// absent members could otherwise occupy every slot.
     pub(super) fn takes_slot(&self) -> bool {
         !self.is_pinned && !self.is_evicting()
     }
@@ -207,22 +226,24 @@ impl CacheEntry {
         matches!(self.phase, Phase::Evicting(..))
     }
 
-    /// Clears the count of tries once the load has lasted without a reset. Returns whether the summary must be stored.
+    /// Clears the count of load attempts once the conversation has been loaded for `STABLE_AFTER_MS` without
+    /// a crash. Returns whether the summary must be stored.
     pub(crate) fn clear_tries_if_stable(&mut self, now_ms: u64) -> bool {
         let has_lasted = now_ms.abs_diff(self.loaded_ms) >= STABLE_AFTER_MS;
-        // A count of 1 is not worth a write of its own: the next summary clears it.
+        // A count of 1 is not worth a separate write, because the next summary update clears it.
         has_lasted && std::mem::take(&mut self.due.tries) > 1
     }
 
-    /// Decides whether the conversation is evicted at the end of this batch, and if so, when it is due again.
+    /// Decides whether to evict the conversation at the end of this batch and, if so, when it is due to be
+    /// loaded again.
     pub(crate) fn plan_eviction(&mut self, facts: ConversationFacts, pressure: Pressure, now_ms: u64) {
         let cached_ms = now_ms.abs_diff(self.loaded_ms);
         let unused_ms = now_ms.abs_diff(self.used_ms);
         self.is_pinned = facts.is_pinned;
         let is_caught_up = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
         let is_done = is_caught_up && !facts.is_sending;
-        // Until this time a member assumes that we are still reading, and may write without the nudge that causes a
-        // webhook.
+        // Until this time, members assume that we are still reading, and may publish without the nudge that
+        // triggers a webhook.
         let quiet_at_ms = self.read_to.active_ms + QUIET_MS;
         let is_quiet = !(self.read_to.active_ms..quiet_at_ms).contains(&now_ms);
         let evicts = match pressure {
@@ -247,10 +268,11 @@ impl CacheEntry {
         }
         let has_unread = facts.has_feed && read_to.position < self.reported_position;
         let waited_ms = now_ms.saturating_sub(self.due.since_ms);
-        // Waiting as long again as it has waited without progress doubles the delay each time.
+        // Using the time spent without progress as the next delay gives exponential backoff.
         let backoff = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
-        // If it is evicted before `quiet_at_ms`, its topic must be read once more. A recovery backs off: each of its loads
-        // may send a catch-up request, and reading that back begins another quiet time.
+        // If the conversation is evicted before `quiet_at_ms`, its topic must be read once more. A recovering
+        // conversation backs off, because each load may send a catch-up request, and reading that back starts
+        // another quiet period.
         let recheck_ms = quiet_at_ms.max(if facts.is_recovering {
             backoff(WORK_BACKOFF_MS)
         } else {

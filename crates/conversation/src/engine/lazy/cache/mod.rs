@@ -1,14 +1,16 @@
-//! The conversation cache of a lazy engine: decides which conversations are in memory. Start at `ConversationCache`.
+//! The conversation cache of a lazy engine: decides which conversations are in memory. Start at
+//! `ConversationCache`.
 //!
-//! It has only the bookkeeping. The conversations themselves are in the engine's other parts. There are two ways to load
-//! one:
+//! It has only the bookkeeping. The conversations themselves are in the engine's other parts. There are two
+//! ways to load one:
 //!
-//! - **On demand,** when an input names it. This never waits, and may exceed the cache's capacity for a while.
-//! - **On schedule,** when it is due. A periodic *tick* gives the free slots to due conversations, and the next tick loads
-//!   them.
+//! - **On demand,** when an input names it. This never waits, and may exceed the cache's capacity for a
+//!   while.
+//! - **On schedule,** when it is due. A periodic *tick* gives the free slots to due conversations, and the
+//!   next tick loads them.
 //!
-//! The [`Source`] shows only committed rows, so a conversation is evicted only at the end of a batch that is committed
-//! immediately.
+//! The [`Source`] shows only committed rows, so a conversation is evicted only at the end of a batch that is
+//! committed immediately.
 //!
 //! | file | purpose |
 //! | - | - |
@@ -42,7 +44,8 @@ use crate::values::ConversationId;
 
 pub(crate) use self::entry::{CacheEntry, ConversationFacts, Pressure};
 
-/// An entry for each loaded conversation, and access to the stored summaries of all others.
+/// A lazy engine's cache bookkeeping: an entry for each loaded conversation, and access to the stored
+/// summaries of the unloaded ones.
 pub(crate) struct ConversationCache {
     /// The capacity of the cache. A large conversation takes several slots.
     slots: usize,
@@ -53,7 +56,7 @@ pub(crate) struct ConversationCache {
 }
 
 impl ConversationCache {
-    /// Creates an empty cache. Its first tick comes at once, and reads the due queue.
+    /// Creates an empty cache. Its first tick fires immediately and reads the queue of due conversations.
     pub(crate) fn new(source: Box<dyn Source>, slots: usize, builder: &mut StepBuilder<'_>) -> Self {
         let mut cache = ConversationCache {
             slots,
@@ -87,14 +90,16 @@ impl ConversationCache {
         self.scheduler.is_closing()
     }
 
-    /// Whether a due conversation is not loaded yet.
+    /// Returns whether any conversation is due but not loaded yet. Strangers' conversations that are held
+    /// back by their slot limit count only if `with_strangers` is set.
     pub(crate) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
         !self.scheduler.chosen().is_empty()
             || self.summaries.has_uncommitted()
             || self.due_queue.has_waiting(with_strangers, now_ms)
     }
 
-    /// A conversation's latest summary, even if that is not committed yet. `None` if the conversation is unknown.
+    /// Returns a conversation's latest summary, including uncommitted changes, or `None` if the conversation
+    /// is unknown.
     pub(crate) fn summary(&self, id: &ConversationId) -> Result<Option<SummaryRow>, OpenError> {
         match self.entries.get(id) {
             Some(entry) => Ok(entry.summary().cloned()),
@@ -102,7 +107,8 @@ impl ConversationCache {
         }
     }
 
-    /// Reads one page of an index. Returns the summaries that its rows point to, and the cursor for the next page.
+    /// Reads one page of an index. Returns the summaries that its rows point to, and the cursor for the next
+    /// page.
     pub(crate) fn page(
         &self,
         after: &Key,
@@ -116,20 +122,20 @@ impl ConversationCache {
         Ok((summaries, next))
     }
 
-    /// The rows of an index whose conversations are not loaded.
+    /// Returns the rows of `index` whose conversations are not loaded.
     pub(crate) fn unloaded(&self, index: Index<'_>) -> Result<Vec<IndexRow>, OpenError> {
         let mut rows = self.summaries.index(index)?;
         rows.retain(|row| !self.entries.contains_key(&row.conversation_id));
         Ok(rows)
     }
 
-    /// The earliest time in the committed due queue.
+    /// Returns the earliest time at which a conversation is due, ignoring uncommitted changes.
     pub(crate) fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
         self.summaries.first_due_ms()
     }
 
-    /// Adds the entry of a conversation that was just loaded. Without a summary, it caches that no such conversation
-    /// exists.
+    /// Adds the entry for a conversation that was just loaded. If `summary` is `None`, adds a negative entry,
+    /// which caches that the conversation does not exist.
     pub(crate) fn insert(
         &mut self,
         id: ConversationId,
@@ -149,7 +155,8 @@ impl ConversationCache {
         builder: &mut StepBuilder<'_>,
     ) {
         let entry = self.entries.get_mut(&id);
-        // If the engine forgot to load a stored conversation, `before` is wrong, and the store refuses the whole commit.
+        // If the engine failed to load a stored conversation first, `before` is wrong and the store rejects
+        // the whole commit.
         let [before, after] = match entry {
             Some(entry) => entry.replace_summary(summary),
             None => [None, summary],
@@ -157,8 +164,8 @@ impl ConversationCache {
         summary_store::commit(id, before, after, builder);
     }
 
-    /// Makes a topic's conversation due, because a webhook or a sweep has reported an envelope at `position`. `is_read`
-    /// says whether a summary shows that this envelope was read already.
+    /// Marks a topic's conversation as due, because a webhook or the sweep for lost webhooks reported an
+    /// envelope at `position`. `is_read` returns whether a summary shows that the envelope was already read.
     pub(crate) fn on_new_envelope(
         &mut self,
         topic: &str,
@@ -205,7 +212,8 @@ impl ConversationCache {
         })
     }
 
-    /// Returns the conversations that were loaded since the last call, each with whether a nudge is due.
+    /// Returns the conversations loaded since the last call, each with whether it should send a nudge to wake
+    /// its sleeping members.
     pub(crate) fn complete_loads(&mut self, now_ms: u64) -> Vec<(ConversationId, bool)> {
         self.entries
             .iter_mut()
@@ -213,7 +221,8 @@ impl ConversationCache {
             .collect()
     }
 
-    /// Postpones a conversation for a day, and tells the host. After that day it gets one more try.
+    /// Quarantines a conversation for a day, and notifies the host. After that, the conversation gets one
+    /// more load attempt.
     pub(crate) fn quarantine(
         &mut self,
         summary: SummaryRow,
@@ -226,12 +235,13 @@ impl ConversationCache {
         self.summaries.set_due(summary, due, builder);
     }
 
-    /// Begins a tick. Returns the conversations to load now.
+    /// Starts a tick, and returns the conversations to load now.
     pub(crate) fn begin_tick(&mut self) -> Vec<ConversationId> {
         self.scheduler.begin_tick(|id| self.entries.contains_key(id))
     }
 
-    /// Stops the ticks, and takes back the tries of the conversations that were chosen and are not loaded yet.
+    /// Stops ticking, and rolls back the load attempts recorded for conversations that were chosen but not
+    /// yet loaded.
     pub(crate) fn close(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         for id in self.scheduler.close(builder) {
             if !self.entries.contains_key(&id)
@@ -245,11 +255,13 @@ impl ConversationCache {
         Ok(())
     }
 
-    /// How urgently a loaded conversation's slot is needed. `taken` is the result of [`slots_needed`](Self::slots_needed).
+    /// Returns how urgently a loaded conversation's slot is needed. `taken` is the result of
+    /// [`slots_needed`](Self::slots_needed).
     pub(crate) fn pressure(&self, id: &ConversationId, taken: usize) -> Pressure {
         let summary = self.get(id).and_then(CacheEntry::summary);
         let payer = summary.and_then(|summary| summary.payer);
-        // One with many notices gives way even if it was scheduled, or it could keep one out that the host asks for.
+        // A conversation with many post notices yields its slots even if it was loaded on schedule. Otherwise
+        // it could crowd out one that the host has requested.
         let gives_way = !self.scheduler.scheduled().contains(id)
             || summary.is_some_and(|row| weight::notice_slots(row) > 0);
         if self.is_closing() {
@@ -261,17 +273,19 @@ impl ConversationCache {
         }
     }
 
-    /// The conversations under [`Pressure::Overflow`].
+    /// Returns the conversations that must be evicted immediately because too many post notices are in memory
+    /// ([`Pressure::Overflow`]).
     pub(crate) fn overflow(&self) -> Vec<ConversationId> {
         weight::overflow(&self.entries)
     }
 
-    /// The number of slots that all loaded conversations would need.
+    /// Returns the total number of slots that the loaded conversations need, which may exceed the capacity.
     pub(crate) fn slots_needed(&self) -> usize {
         self.taken(&self.ids()).len()
     }
 
-    /// Lists the slots that these conversations take, each as the party that it counts against.
+    /// Returns one element per slot that these conversations occupy, identifying the party it is charged to
+    /// (`None` for strangers).
     fn taken(&self, ids: &[ConversationId]) -> Vec<Option<Party>> {
         let mut taken = Vec::new();
         for entry in ids
@@ -287,18 +301,19 @@ impl ConversationCache {
         taken
     }
 
-    /// The conversations that are evicted at the end of this batch.
+    /// Returns the conversations that will be evicted at the end of the current batch.
     pub(crate) fn to_evict(&self) -> Vec<ConversationId> {
         let to_evict = self.entries.iter().filter(|(_, entry)| entry.is_evicting());
         to_evict.map(|(id, _)| *id).collect()
     }
 
-    /// Removes an entry, and stores and returns its final summary. Call [`store_summary`](Self::store_summary) first.
+    /// Removes a conversation's entry, then stores and returns its final summary. Call
+    /// [`store_summary`](Self::store_summary) first.
     pub(crate) fn evict(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) -> Option<SummaryRow> {
         let [before, summary] = self.entries.remove(&id)?.evict();
         self.summaries.replace(id, before, summary.clone(), builder);
         let address = summary.as_ref()?.address.clone();
-        // The batch cannot defer this effect, so it is committed at once.
+        // This effect cannot be deferred, so it forces the batch to be committed immediately.
         builder.effect(Effect::Cache(CacheEvent::Unloaded {
             conversation_id: id,
             address,
@@ -306,7 +321,8 @@ impl ConversationCache {
         summary
     }
 
-    /// Gives the free slots to due conversations if a tick ends with this batch, and sets the timer for the next tick.
+    /// Finishes a batch: if a tick is in progress, assigns the free slots to due conversations, and then sets
+    /// the timer for the next tick.
     pub(crate) fn end_batch(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         if self.scheduler.end_tick() {
             self.choose(builder)?;
@@ -322,11 +338,12 @@ impl ConversationCache {
         Ok(())
     }
 
-    /// Chooses the conversations that the next tick loads, and counts a try for each. Quarantines those with too many.
+    /// Chooses the conversations that the next tick will load, and records a load attempt for each.
+    /// Quarantines any that have had too many attempts.
     fn choose(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
         let now_ms = builder.now_ms;
-        // Only scheduled loads count against the capacity here. Any member's invitation loads its conversation on demand, so
-        // a stranger could otherwise starve the due queue.
+        // Only scheduled loads count against the capacity here. Any member's invitation loads its
+        // conversation on demand, so a stranger could otherwise starve the due queue.
         let taken = self.taken(self.scheduler.scheduled());
         let is_skipped =
             |id: &ConversationId| self.entries.contains_key(id) || self.summaries.is_uncommitted(id);
@@ -350,7 +367,8 @@ impl ConversationCache {
         Ok(())
     }
 
-    /// Schedules the next tick for the earliest time at which a conversation may need to be loaded or evicted.
+    /// Schedules the next tick for the earliest time at which a conversation may need to be loaded or
+    /// evicted.
     fn set_timer(&mut self, builder: &mut StepBuilder<'_>) {
         let pause_ms = if self.entries.len() > self.slots {
             CONTENDED_TICK_MS

@@ -1,7 +1,7 @@
 //! Decides when the cache's next *tick* runs, and tracks the conversations that ticks load.
 //!
-//! A scheduled load takes two ticks. The first chooses the conversation and commits its try, and the second loads it. The
-//! try therefore counts even if the load crashes the process.
+//! A scheduled load takes two ticks. The first chooses the conversation and commits its try, and the second
+//! loads it. The try therefore counts even if the load crashes the process.
 
 use crate::engine::io::{StepBuilder, TimerId};
 use crate::values::ConversationId;
@@ -43,7 +43,8 @@ impl Scheduler {
         &self.chosen
     }
 
-    /// Returns the conversations that were loaded on schedule, including any that were evicted since the last tick.
+    /// Returns the conversations that were loaded on schedule, including any that were evicted since the last
+    /// tick.
     pub(super) fn scheduled(&self) -> &[ConversationId] {
         &self.scheduled
     }
@@ -73,7 +74,8 @@ impl Scheduler {
         was_ticking
     }
 
-    /// Sets the timer so that the next tick runs no later than `at_ms`. Does nothing during a tick or while closing.
+    /// Sets the timer so that the next tick runs no later than `at_ms`. Does nothing during a tick or while
+    /// closing.
     pub(super) fn tick_by(&mut self, at_ms: u64, builder: &mut StepBuilder<'_>) {
         if let Phase::Waiting(timer_ms) = self.phase
             && timer_ms.is_none_or(|timer_ms| at_ms < timer_ms)

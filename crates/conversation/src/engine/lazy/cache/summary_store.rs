@@ -1,7 +1,7 @@
 //! Reads and writes conversation summaries and their indexes without loading the conversations.
 //!
-//! The [`Source`] shows only committed rows, so the summaries that the current batch has changed are read from memory until
-//! the batch ends.
+//! The [`Source`] shows only committed rows, so the summaries that the current batch has changed are read
+//! from memory until the batch ends.
 
 use litemap::LiteMap;
 
@@ -30,7 +30,8 @@ impl SummaryStore {
         &*self.source
     }
 
-    /// Returns the latest summary of a conversation that is not loaded, or `None` if the conversation is unknown.
+    /// Returns the latest summary of a conversation that is not loaded, or `None` if the conversation is
+    /// unknown.
     pub(super) fn get(&self, id: &ConversationId) -> Result<Option<SummaryRow>, OpenError> {
         if let Some(summary) = self.uncommitted.get(id) {
             return Ok(summary.clone());
@@ -52,7 +53,8 @@ impl SummaryStore {
         Ok(parsed)
     }
 
-    /// Reads one page of the index that `after` belongs to. Returns its conversations and the cursor for the next page.
+    /// Reads one page of the index that `after` belongs to. Returns its conversations and the cursor for the
+    /// next page.
     pub(super) fn index_page(
         &self,
         after: &Key,
@@ -104,7 +106,8 @@ impl SummaryStore {
         commit(id, before, after, builder);
     }
 
-    /// Forgets the uncommitted summary of a conversation that was loaded, because its cache entry holds it from now on.
+    /// Forgets the uncommitted summary of a conversation that was loaded, because its cache entry holds it
+    /// from now on.
     pub(super) fn on_loaded(&mut self, id: &ConversationId) {
         self.uncommitted.remove(id);
     }
@@ -117,7 +120,8 @@ impl SummaryStore {
         !self.uncommitted.is_empty()
     }
 
-    /// Returns the summaries that the batch has changed, and forgets them because the batch is about to be committed.
+    /// Returns the summaries that the batch has changed, and forgets them because the batch is about to be
+    /// committed.
     pub(super) fn end_batch(&mut self) -> LiteMap<ConversationId, Option<SummaryRow>> {
         std::mem::take(&mut self.uncommitted)
     }

@@ -1,7 +1,8 @@
-//! Weighs conversations by the memory that they take, and finds those that do not fit. Start at `overflow`.
+//! Weighs conversations by their memory use, and finds the ones that do not fit in the cache. Start at
+//! `overflow`.
 //!
-//! Slots limit only the loads on schedule. A conversation can also be loaded on demand, or get its notices after it was loaded.
-//! So the notices of all loaded conversations have a hard limit too.
+//! Slots only limit scheduled loads. A conversation can also be loaded on demand, or receive post notices
+//! after it was loaded, so there is also a hard limit on the notices of all loaded conversations.
 
 use litemap::LiteMap;
 
@@ -12,22 +13,24 @@ use crate::engine::io::limits::{
 use crate::store::rows::SummaryRow;
 use crate::values::ConversationId;
 
-/// The number of slots that a conversation takes in a cache of `capacity`. Many posts or notices take several.
+/// Returns the number of slots that a conversation occupies in a cache of `capacity` slots. A conversation
+/// with many posts or post notices occupies several.
 pub(super) fn slots(summary: &SummaryRow, capacity: usize) -> usize {
     let posts = summary.records.unwrap_or_default() + summary.unfinished;
     let more = posts / RECORDS_PER_CACHE_SLOT + notice_slots(summary);
     1 + more.min(capacity as u64 / 2) as usize
 }
 
-/// How many of its slots a conversation takes for its notices.
+/// Returns the number of extra cache slots that a conversation occupies because of its open post notices.
 pub(super) fn notice_slots(summary: &SummaryRow) -> u64 {
     summary.notice_bytes() / NOTICE_BYTES_PER_CACHE_SLOT
 }
 
-/// The conversations that must be evicted at once, because the notices of the others fill the limit.
+/// Returns the conversations that must be evicted immediately to keep the open post notices in memory within
+/// `CACHED_NOTICE_BYTES_MAX`.
 ///
-/// The lighter ones stay, so a flood evicts only conversations like itself. Among equals the older load stays, so that it has the
-/// time to read its topic.
+/// Lighter conversations are kept first, so a flood only evicts conversations that are similarly heavy. Ties
+/// favour the one loaded earlier, so that it has time to read its topic.
 pub(super) fn overflow(entries: &LiteMap<ConversationId, CacheEntry>) -> Vec<ConversationId> {
     let mut weighed = Vec::new();
     for (id, entry) in entries.iter().filter(|(_, entry)| entry.takes_slot()) {

@@ -1,6 +1,8 @@
-//! Limits the bytes of catch-up answers that each other agent gets (decision 0024). Start at `AnswerBudget::wait_ms`.
+//! Limits the bytes of catch-up responses sent to each other agent (decision 0024). Start at
+//! `AnswerBudget::wait_ms`.
 //!
-//! A short request causes a long answer, and the deployment charges the agent that publishes it.
+//! The limit is needed because a short request triggers a long response, and the deployment charges the agent
+//! that publishes the response.
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
@@ -11,12 +13,14 @@ use crate::engine::io::limits::{
 };
 use crate::store::rows::{Budget, StoredBucket};
 
-/// The member that asked for an answer.
+/// The member that sent a catch-up request, and whether the request is for a new position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Asker {
-    /// It asks about this position for the first time. The history's length limits such requests.
+    /// The member is requesting this position for the first time. The length of the history bounds the number
+    /// of such requests.
     First(AgentId),
-    /// Any other request.
+    /// Any request that is not the member's first for a new position, such as a repeated request or one for
+    /// an unknown position.
     Again(AgentId),
 }
 
@@ -27,16 +31,16 @@ impl Asker {
     }
 }
 
-/// One agent's leaky buckets.
+/// The leaky buckets that limit catch-up responses to one agent.
 #[derive(Clone, Copy, Debug, Default)]
 struct AgentBuckets {
     own: LeakyBucket,
-    /// For the answers that it got while all agents together were over their budget.
+    /// Meters the responses sent to this agent while the budget shared by all agents was exhausted.
     reserve: LeakyBucket,
 }
 
-/// The budget of each agent that has asked, their total, and the pool for first pages. Only members of stored
-/// conversations can ask.
+/// The byte budgets for catch-up responses: one per requesting agent, one for all agents together, and a pool
+/// for positions requested for the first time. Only members of stored conversations can make requests.
 #[derive(Debug, Default)]
 pub(crate) struct AnswerBudget {
     agents: LiteMap<AgentId, AgentBuckets>,
@@ -45,7 +49,7 @@ pub(crate) struct AnswerBudget {
 }
 
 impl AnswerBudget {
-    /// How many milliseconds an answer must wait.
+    /// Returns how many milliseconds a response to `asker` must wait for budget, or 0 if it can be sent now.
     pub(super) fn wait_ms(&mut self, asker: Asker, now_ms: u64) -> u64 {
         let all_ms = self.all_agents.wait_ms(ANSWERS_OF_ALL_AGENTS.burst_ms(), now_ms);
         let agent_ms = self.agents.get_mut(&asker.agent()).map_or(0, |buckets| {
@@ -58,7 +62,8 @@ impl AnswerBudget {
         agent_ms.min(self.pool_wait_ms(asker, now_ms))
     }
 
-    /// Charges for an answer: to the pool if that pays for it and has room, and otherwise to the agent.
+    /// Charges a response to the `first_pages` pool if it is for a first request and the pool has capacity,
+    /// and otherwise to the requesting agent's budget.
     pub(crate) fn charge(&mut self, asker: Asker, bytes: u64, now_ms: u64) {
         if self.pool_wait_ms(asker, now_ms) == 0 {
             self.first_pages.add(FIRST_PAGES.cost_ms(bytes), now_ms);
@@ -66,7 +71,7 @@ impl AnswerBudget {
         }
         let buckets = self.agents.entry(asker.agent()).or_default();
         buckets.own.add(ANSWERS_PER_AGENT.cost_ms(bytes), now_ms);
-        // The total is crossed by one answer at most, so it has room again soon after an attack.
+        // Overdraw the shared budget by at most one response, so that it recovers soon after an attack.
         if self.all_agents.wait_ms(ANSWERS_OF_ALL_AGENTS.burst_ms(), now_ms) == 0 {
             self.all_agents.add(ANSWERS_OF_ALL_AGENTS.cost_ms(bytes), now_ms);
         } else {
@@ -76,7 +81,7 @@ impl AnswerBudget {
         }
     }
 
-    /// Appends the levels of all buckets.
+    /// Appends the current level of every bucket to `buckets`, so that it can be persisted.
     pub(crate) fn list(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         let mut list = |budget, agent_id, bucket: &mut LeakyBucket| {
             buckets.push(StoredBucket {
@@ -92,7 +97,8 @@ impl AnswerBudget {
         }
     }
 
-    /// Restores a level that was counted at `counted_ms`, if it is one of these budgets'.
+    /// Restores a persisted bucket level that was measured at `counted_ms`. Ignores buckets that belong to
+    /// other budgets.
     pub(crate) fn restore(&mut self, stored: &StoredBucket, counted_ms: u64) {
         let bucket = match (stored.budget, stored.agent_id) {
             (Budget::Answers, None) => &mut self.all_agents,
@@ -126,7 +132,7 @@ mod tests {
             budget.charge(Asker::First(mallory), 1 << 20, 0);
             bytes += 1 << 20;
         }
-        // Each of the two budgets may be crossed by one answer.
+        // Each of the two budgets can be overdrawn by one response.
         assert_eq!(
             bytes,
             FIRST_PAGES.burst_bytes + ANSWERS_PER_AGENT.burst_bytes + (2 << 20)

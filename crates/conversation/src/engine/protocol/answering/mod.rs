@@ -1,8 +1,10 @@
-//! Decides how other members' catch-up requests are answered, even during local recovery. Start at `on_request`.
+//! Decides how to answer other members' catch-up requests, even during a local recovery. Start at
+//! `on_request`.
 //!
-//! An item is read from the store and verified again before it is sent, so its answer takes two steps. Per member, at
-//! most one answer is in progress and one more request is queued. A request beyond the member's budget of bytes is
-//! postponed, not dropped: the member's retries may end before the budget has room.
+//! The requested item (a record or a re-anchor) is read from the store and verified again before it is sent,
+//! so answering takes two engine steps. Each member can have one response in progress and one further request
+//! queued. A request that exceeds the member's byte budget is postponed rather than dropped, because the
+//! member may run out of retries before the budget refills.
 
 mod budget;
 
@@ -17,23 +19,24 @@ use crate::verification::{Position, VerifiedCatchUpRequest};
 
 pub(super) use self::budget::{AnswerBudget, Asker};
 
-/// What the conversation must do for a request.
+/// What the conversation must do about a catch-up request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub(super) enum Answer {
-    /// Nothing yet: the request waits behind the member's answer in progress.
+    /// Nothing yet: the request is queued behind the response in progress for the same member.
     Queued,
-    /// Nothing yet: the member is over its budget. Set the answer timer, if this names a time.
+    /// Nothing yet: the member is over its budget. If `timer_ms` is `Some`, set the answer timer to that
+    /// time.
     Postponed { timer_ms: Option<u64> },
     /// Read this item from the store, and call [`Answering::on_rows`] when its rows arrive.
     Read(Next),
-    /// The member has the whole chain.
+    /// Respond that there is no next item: the member already has the whole chain.
     AtEnd,
-    /// The member's position is not on the chain.
+    /// Respond that there is no next item: the member's position is not on the local chain.
     Unknown,
 }
 
-/// An item to send, whose rows are being read.
+/// A pending catch-up response, whose item is being read from the store.
 #[derive(Clone, Debug)]
 pub(super) struct Page {
     pub(super) asker: Asker,
@@ -45,14 +48,15 @@ pub(super) struct Page {
 enum Phase {
     #[default]
     Idle,
-    /// A page waits for the store. `queued` is the member's latest request in the meantime.
+    /// The rows for `page` are being read from the store. `queued` is the latest request that the member has
+    /// sent in the meantime.
     Reading {
         page: Box<Page>,
         queued: Option<Box<CatchUpRequest>>,
     },
 }
 
-/// A request that waits for its sender's budget.
+/// A catch-up request that is waiting for its sender's budget to refill.
 #[derive(Clone, Debug)]
 struct Postponed {
     request: CatchUpRequest,
@@ -60,27 +64,29 @@ struct Postponed {
     due_ms: u64,
 }
 
-/// One member that has asked.
+/// The state kept for one member that has sent a catch-up request.
 #[derive(Clone, Debug)]
 struct Requester {
     phase: Phase,
-    /// One more than the number of items before the furthest requested position.
+    /// The furthest position that the member has requested, expressed as the number of items before it plus
+    /// one. Initially 0.
     furthest: u64,
-    /// Limits the requests that go no further.
+    /// Rate-limits requests that do not advance beyond the furthest position requested so far.
     repeats: LeakyBucket,
-    /// The clock of `repeats`. It advances in whole intervals, and never goes back.
+    /// The clock used for `repeats`. It advances in whole intervals and never goes backwards.
     clock_ms: u64,
     postponed: Option<Postponed>,
 }
 
-/// The catch-up requests of one conversation's other members.
+/// Tracks the catch-up requests from the other members of one conversation.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Answering {
     requesters: LiteMap<AgentId, Requester>,
 }
 
 impl Answering {
-    /// Decides the answer to a request. `known_items` is how many items its sender is known to have.
+    /// Decides how to answer a catch-up request. `known_items` is the number of records and re-anchors that
+    /// its sender is known to have.
     pub(super) fn on_request(
         &mut self,
         verified: &VerifiedCatchUpRequest,
@@ -136,7 +142,8 @@ impl Answering {
         })
     }
 
-    /// Ends a member's read. Returns the page to send, and the request to handle after it.
+    /// Completes the store read for `member`'s catch-up request. Returns the page to send, and any queued
+    /// request to handle next.
     pub(super) fn on_rows(&mut self, member: &AgentId) -> Option<(Page, Option<CatchUpRequest>)> {
         match std::mem::take(&mut self.requesters.get_mut(member)?.phase) {
             Phase::Idle => None,
@@ -148,7 +155,7 @@ impl Answering {
         Some(self.requesters.get_mut(member)?.postponed.take()?.request)
     }
 
-    /// The number of answers that wait for the store.
+    /// Returns the number of catch-up responses that are waiting for a store read.
     pub(super) fn reads(&self) -> usize {
         let is_reading = |requester: &&Requester| matches!(requester.phase, Phase::Reading { .. });
         self.requesters.values().filter(is_reading).count()
@@ -174,7 +181,8 @@ impl Requester {
         }
     }
 
-    /// Whether a request replaces the postponed one. A member only moves forward, so a replay of its old request does not.
+    /// Returns whether a request for `position` supersedes the postponed request. A member only moves
+    /// forwards, so a replay of an older request does not.
     fn is_latest(&self, position: Option<&Position>, chain: &Chain) -> bool {
         let rank = |position| chain.items_before(position).unwrap_or(u64::MAX);
         self.postponed
@@ -182,7 +190,8 @@ impl Requester {
             .is_none_or(|waiting| rank(waiting.position.as_ref()) <= rank(position))
     }
 
-    /// Whether to answer a request. A new furthest position always passes, so catching up is never slowed.
+    /// Applies the rate limit on repeated requests, and returns whether this request may be answered. A
+    /// request for a new furthest position always passes, so a genuine catch-up is never slowed.
     fn admits(&mut self, index: Option<u64>, now_ms: u64) -> bool {
         if let Some(index) = index.filter(|index| *index >= self.furthest) {
             self.furthest = index + 1;

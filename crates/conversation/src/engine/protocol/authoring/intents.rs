@@ -1,4 +1,5 @@
-//! Keeps the local agent's unfinished posts in order, and answers the callers that wait for them.
+//! Keeps the local agent's unfinished (stored but uncertified) posts in order, and reports results to the
+//! send requests that are waiting for them.
 
 use std::collections::VecDeque;
 
@@ -11,8 +12,8 @@ use crate::engine::io::{Effect, RequestId, SendError, SendKey, SentPost, StepBui
 use crate::engine::protocol::Chain;
 use crate::values::{ConversationId, PostId, PostIntent, RecordHash};
 
-/// A local post that must not be proposed before another member's post is certified. It never keeps the local agent from
-/// locking or signing.
+/// An ordering constraint: a local post must not be proposed until another member's post is certified. It
+/// never prevents the local agent from locking or signing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Dependency {
     pub(crate) post_id: PostId,
@@ -23,7 +24,7 @@ pub(crate) struct Dependency {
 #[derive(Clone, Debug)]
 struct Unfinished {
     intent: PostIntent,
-    /// The sends that wait for the post, oldest first; none after a restart.
+    /// The send requests waiting for this post, oldest first. Empty after a restart.
     waiting: Vec<RequestId>,
 }
 
@@ -32,39 +33,42 @@ struct Unfinished {
 pub(crate) struct Intents {
     /// The posts that are stored but not certified, oldest first.
     unfinished: VecDeque<Unfinished>,
-    /// The oldest of them that must wait for another member's.
+    /// The oldest unfinished post that must wait for another member's post, if any.
     dependency: Option<Dependency>,
     keys: SendKeys,
 }
 
 impl Intents {
-    /// The post to propose: the oldest, unless that waits for another member's.
+    /// Returns the next post to propose: the oldest unfinished one, or `None` if it must wait for another
+    /// member's post.
     pub(crate) fn next(&self) -> Option<&PostIntent> {
         self.posts().next().filter(|_| self.awaited_author().is_none())
     }
 
-    /// The member for whose post the oldest post waits.
+    /// Returns the member whose post must be certified before the oldest local post can be proposed, if any.
     pub(crate) fn awaited_author(&self) -> Option<AgentId> {
         let dependency = self.dependency?;
         let oldest = self.unfinished.front()?;
         (dependency.post_id == oldest.intent.post_id).then_some(dependency.behind)
     }
 
-    /// Replaces the post that must wait. Returns whether the oldest post had to wait until now.
+    /// Sets which local post must wait for another member's post. Returns whether the oldest post was blocked
+    /// before this call.
     pub(crate) fn set_dependency(&mut self, dependency: Option<Dependency>) -> bool {
         let was_waiting = self.awaited_author().is_some();
         self.dependency = dependency;
         was_waiting
     }
 
-    /// Appends a post that is stored in this step. The send `request_id` waits for it.
+    /// Appends a post that is being stored in this step, and registers the send request `request_id` as
+    /// waiting for it.
     pub(crate) fn add(&mut self, intent: PostIntent, request_id: RequestId, builder: &mut StepBuilder<'_>) {
         wait_for(request_id, &intent, builder);
         let waiting = vec![request_id];
         self.unfinished.push_back(Unfinished { intent, waiting });
     }
 
-    /// The sends that wait for the posts.
+    /// Returns the send requests that are waiting for an unfinished post.
     pub(crate) fn senders(&self) -> impl Iterator<Item = RequestId> {
         self.unfinished.iter().flat_map(|post| &post.waiting).copied()
     }
@@ -75,7 +79,8 @@ impl Intents {
         self.unfinished.push_back(Unfinished { intent, waiting });
     }
 
-    /// Remembers the key of a post, finished or not, if it has one. Returns false if another post had that key.
+    /// Records the send key (idempotency key) of a finished or unfinished post, if it has one. Returns
+    /// `false` if another post already had that key.
     #[must_use]
     pub(crate) fn add_key(&mut self, key: Option<SendKey>, intent: &PostIntent) -> bool {
         let post_id = intent.post_id;
@@ -83,17 +88,18 @@ impl Intents {
         key.is_none_or(|key| self.add_keyed(key, KeyedPost { post_id, version }))
     }
 
-    /// Like [`add_key`](Self::add_key), for a post whose intent is not in memory.
+    /// Records the send key of a post whose intent is not in memory. Like [`add_key`](Self::add_key), returns
+    /// `false` if another post already had that key.
     #[must_use]
     pub(crate) fn add_keyed(&mut self, key: SendKey, post: KeyedPost) -> bool {
         self.keys.insert(key, post)
     }
 
-    /// Attaches a send to the existing post with the same id; returns false if there is none. If the post is certified,
-    /// answers at once. Otherwise the new caller waits.
+    /// Attaches a repeated send request to the existing post with the same id, or returns `false` if there is
+    /// no such post. The request completes immediately if the post is certified, and otherwise waits for it.
     ///
-    /// Sends with one key have different callers, which all wait. A send without a key is repeated only by its own
-    /// caller, so the earlier request gets `DeliveryPending`.
+    /// Requests that share a send key come from different callers, so they all wait. A request without a key
+    /// is only ever repeated by its original caller, so the earlier request ends with `DeliveryPending`.
     pub(crate) fn join(
         &mut self,
         asked: &PostIntent,
@@ -134,7 +140,8 @@ impl Intents {
         Ok(true)
     }
 
-    /// Removes a certified post, if it is a local one, and answers its callers.
+    /// Removes a newly certified post if it is a local one, and completes the send requests that were waiting
+    /// for it.
     pub(crate) fn on_certified(
         &mut self,
         post: &PostIntent,
@@ -159,7 +166,8 @@ impl Intents {
         }
     }
 
-    /// Answers every waiting send with `DeliveryPending`. The posts continue.
+    /// Ends every waiting send request with `DeliveryPending`. The posts themselves still proceed towards
+    /// certification.
     pub(crate) fn stop_waiting(&mut self, builder: &mut StepBuilder<'_>) {
         for post in &mut self.unfinished {
             let id = post.intent.conversation_id;
@@ -171,7 +179,7 @@ impl Intents {
         }
     }
 
-    /// The unfinished posts, oldest first.
+    /// Returns the posts that are stored but not yet certified, oldest first.
     pub(crate) fn posts(&self) -> impl ExactSizeIterator<Item = &PostIntent> {
         self.unfinished.iter().map(|post| &post.intent)
     }
@@ -189,12 +197,12 @@ impl Intents {
             }
     }
 
-    /// The post that the host sent under this key.
+    /// Returns the post that the host sent with this send key, if any.
     pub(crate) fn keyed(&self, key: &SendKey) -> Option<KeyedPost> {
         self.keys.get(key)
     }
 
-    /// Whether this send waits for one of the posts.
+    /// Returns whether the send request `request_id` is waiting for an unfinished post.
     pub(crate) fn is_awaited_by(&self, request_id: RequestId) -> bool {
         self.unfinished
             .iter()
@@ -202,7 +210,8 @@ impl Intents {
     }
 }
 
-/// Reports that the post is bound, and starts the timeout for the Router to accept its envelopes.
+/// Reports that the request's post is bound (durably stored), and starts the timeout for the Router to accept
+/// its envelopes.
 fn wait_for(request_id: RequestId, intent: &PostIntent, builder: &mut StepBuilder<'_>) {
     builder.effect(Effect::Bound {
         request_id,
@@ -213,7 +222,7 @@ fn wait_for(request_id: RequestId, intent: &PostIntent, builder: &mut StepBuilde
     builder.set_timer(id, builder.now_ms + DELIVERY_WAIT_MS);
 }
 
-/// Reports a bound send's result and cancels its timeout.
+/// Reports the result of a waiting send request and cancels its timeout.
 fn answer(
     id: ConversationId,
     request_id: RequestId,

@@ -1,7 +1,9 @@
-//! The author's side of a post. [`Intents`] says which local post is next, and [`Authoring`] when its proposal is sent.
+//! The author's side of a post. [`Intents`] decides which local post is next, and [`Authoring`] when its
+//! proposal is sent.
 //!
-//! The local agent has at most one open proposal per conversation, for its oldest unfinished post. A certificate needs
-//! the author's signature, and the author locks only one action per head, so later posts could not win that head.
+//! The local agent has at most one open proposal per conversation, for its oldest unfinished post. A
+//! certificate needs the author's signature, and the author locks only one action per head, so a later post
+//! could not be certified at that head anyway.
 //!
 //! ```text
 //!     Idle ── open ──▶ Queued ─────── start_waiting ───────▶ Waiting ── close ──▶ Idle
@@ -30,10 +32,10 @@ pub(super) use self::send_keys::KeyedPost;
 #[derive(Clone, Debug)]
 struct Proposal {
     action_hash: ActionHash,
-    /// Every resend carries exactly this.
+    /// The proposal message. Every resend carries exactly the same plaintext.
     plaintext: Plaintext,
     resends: u32,
-    /// The latest copy's sequence in the outbox is lower than this.
+    /// An exclusive upper bound on the outbox sequence number of the proposal's latest copy.
     queued_below: u64,
 }
 
@@ -42,9 +44,10 @@ enum Phase {
     /// No proposal is open.
     #[default]
     Idle,
-    /// The proposal has not left yet. No timer runs before the Router's next receipt.
+    /// The proposal is still in the outbox. The resend timer stays off until the Router next confirms a
+    /// publish.
     Queued(Box<Proposal>),
-    /// The proposal waits for signatures, and is sent again if they do not come.
+    /// The proposal is waiting for signatures, and is resent if they do not arrive.
     Waiting { proposal: Box<Proposal>, since_ms: u64 },
 }
 
@@ -53,21 +56,21 @@ enum Phase {
 #[must_use]
 pub(super) enum Resend {
     No,
-    /// Set the timer again: the signatures may only be slow.
+    /// Set the timer again for `at_ms`, because the signatures may just be slow to arrive.
     Later {
         at_ms: u64,
     },
     Now,
 }
 
-/// The local agent's open proposal.
+/// Tracks the local agent's open proposal and schedules its resends.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Authoring {
     phase: Phase,
 }
 
 impl Authoring {
-    /// Opens the proposal of an action, in place of any other. Returns false if it is open already.
+    /// Opens a proposal for `action`, replacing any other. Returns `false` if that proposal is already open.
     pub(super) fn open(&mut self, action: ActionCore, action_hash: ActionHash, outbox: &Outbox) -> bool {
         if self.proposes(&action_hash) {
             return false;
@@ -87,14 +90,14 @@ impl Authoring {
         true
     }
 
-    /// Notes that a copy of the proposal is the outbox's newest message.
+    /// Records that a copy of the proposal has just been appended to the outbox.
     pub(super) fn on_queued(&mut self, outbox: &Outbox) {
         if let Some(open) = self.proposal_mut() {
             open.queued_below = outbox.next_sequence();
         }
     }
 
-    /// Begins to wait for signatures. Sets the resend timer, unless the resends are used up.
+    /// Starts waiting for signatures, and sets the resend timer unless the resend limit has been reached.
     pub(super) fn start_waiting(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         let Some(proposal) = self.take() else { return };
         let since_ms = builder.now_ms;
@@ -105,7 +108,8 @@ impl Authoring {
         self.phase = Phase::Waiting { proposal, since_ms };
     }
 
-    /// Handles the resend timer. For `busy_ms` more milliseconds, missing signatures are no sign of a lost proposal.
+    /// Decides whether to resend the proposal when the resend timer fires. For the next `busy_ms`
+    /// milliseconds, missing signatures do not indicate that the proposal was lost.
     pub(super) fn on_timer(
         &mut self,
         id: &ConversationId,
@@ -116,7 +120,7 @@ impl Authoring {
         let Some(open) = self.proposal().filter(|open| open.resends < RESENDS_MAX) else {
             return Resend::No;
         };
-        // A second copy could only queue behind the first.
+        // The previous copy is still in the outbox, so another would only queue behind it.
         if outbox.has_below(id, open.queued_below) {
             self.phase = self.take().map_or(Phase::Idle, Phase::Queued);
             return Resend::No;
@@ -134,7 +138,8 @@ impl Authoring {
         Resend::Now
     }
 
-    /// Drops the open proposal and its timer, after its certificate completed or the position changed.
+    /// Drops the open proposal and cancels its resend timer, once its certificate is complete or the position
+    /// has changed.
     pub(super) fn close(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         if self.take().is_some() {
             builder.cancel_timer(TimerId::Resend(id));
@@ -145,18 +150,19 @@ impl Authoring {
         self.proposal().is_some()
     }
 
-    /// Whether the timer fired while the proposal was still in the outbox, and has not been set again.
+    /// Returns whether resends are on hold until the Router confirms a publish, because the timer fired while
+    /// the proposal was still in the outbox.
     pub(super) fn awaits_receipt(&self) -> bool {
         matches!(self.phase, Phase::Queued(_))
     }
 
-    /// Whether the open proposal is of this action.
+    /// Returns whether the open proposal is for the action with this hash.
     pub(super) fn proposes(&self, action_hash: &ActionHash) -> bool {
         self.proposal()
             .is_some_and(|open| open.action_hash == *action_hash)
     }
 
-    /// The open proposal, as it is sent.
+    /// Returns the message to send for the open proposal, if there is one.
     pub(super) fn plaintext(&self) -> Option<&Plaintext> {
         self.proposal().map(|open| &open.plaintext)
     }
@@ -183,9 +189,10 @@ impl Authoring {
     }
 }
 
-/// Builds the action for a post at the head. All fields but the intent come from state that all members have.
+/// Builds the action that appends a post at the head of `chain`. Every field except the intent is derived
+/// from state that all members share.
 ///
-/// Returns `None` if an empty chain has no genesis anchor.
+/// Returns `None` if the chain is empty but its anchor is not a genesis anchor.
 pub(super) fn action_at_head(
     intent: &PostIntent,
     chain: &Chain,

@@ -1,4 +1,4 @@
-//! Finds the local posts of one conversation by the keys that the host gave them with `sendOnce`.
+//! Indexes one conversation's local posts by the idempotency keys that the host passed to `sendOnce`.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,18 @@ use conclave_crypto::WireVersion;
 use crate::engine::io::SendKey;
 use crate::values::PostId;
 
-/// The parts of a post's intent that a repeated send does not bring along.
+/// The fields of a post's intent that a repeated send with the same key does not supply, and that must match
+/// the original.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KeyedPost {
     pub(crate) post_id: PostId,
-    /// A send that is repeated after an upgrade still means the same post.
+    /// The post's original wire version, kept so that a send repeated after an upgrade still produces the
+    /// same post.
     pub(crate) version: WireVersion,
 }
 
-/// The keys of a conversation's local posts, finished or not. A key is kept for as long as its post: for ever.
+/// The send keys (idempotency keys) of a conversation's local posts, finished or not. Like the posts
+/// themselves, keys never expire.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SendKeys(BTreeMap<SendKey, KeyedPost>);
 
@@ -24,7 +27,7 @@ impl SendKeys {
         self.0.get(key).copied()
     }
 
-    /// Adds a post's key. Returns false if another post had it.
+    /// Records a post's key. Returns `false` if another post already had that key.
     #[must_use]
     pub(super) fn insert(&mut self, key: SendKey, post: KeyedPost) -> bool {
         self.0.insert(key, post).is_none()

@@ -1,4 +1,4 @@
-//! Signs and sends the answers to other members' catch-up requests. Start at `on_catch_up_request`.
+//! Signs and sends responses to other members' catch-up requests. Start at `on_catch_up_request`.
 
 use conclave_crypto::AgentId;
 
@@ -16,7 +16,7 @@ use crate::values::{
 use crate::verification::VerifiedCatchUpRequest;
 
 impl Conversation {
-    /// Handles a member's request for the item after its position.
+    /// Handles a member's catch-up request for the record or re-anchor that follows its position.
     pub(super) fn on_catch_up_request(
         &mut self,
         sender: AgentId,
@@ -62,7 +62,8 @@ impl Conversation {
         Ok(())
     }
 
-    /// How many items a member must have, because it signed a post after them. This knowledge outlasts a restart.
+    /// Returns how many records and re-anchors `member` must already have, given that it signed a post that
+    /// follows them. This lower bound survives a restart.
     fn items_known_to(&self, member: &AgentId) -> u64 {
         let signed = self
             .actions()
@@ -71,11 +72,12 @@ impl Conversation {
         counts.max().unwrap_or(0)
     }
 
-    /// Handles the answer timer: treats each postponed request as if it arrived now.
+    /// Handles the answer timer by processing each postponed catch-up request as if it had just arrived.
     pub(crate) fn answer_postponed(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         for member in self.membership.agent_ids() {
             let postponed = self.answering.take_postponed(&member);
-            // A dormant conversation has a new Router instance, where the member asks anew.
+            // Drop the request if the conversation is dormant: the Router instance has changed, and the
+            // member will ask again on the new one.
             if let Some(request) = postponed.filter(|_| self.dormancy.is_awake()) {
                 #[expect(
                     clippy::let_underscore_must_use,
@@ -86,7 +88,8 @@ impl Conversation {
         }
     }
 
-    /// Sends an answer whose rows have arrived, then handles the member's queued request.
+    /// Sends the catch-up response whose rows have just been read from the store, then handles any request
+    /// that the same member has queued.
     pub(crate) fn on_rows(
         &mut self,
         requester: AgentId,
@@ -98,7 +101,7 @@ impl Conversation {
             return;
         };
         match self.load_item(rows, page.item, &mut shared.trust()) {
-            // The store is corrupt: send no answer and stop the engine.
+            // The store is corrupt, so stop the engine without responding.
             Err(corruption) => return shared.fail_own_value(corruption),
             Ok(None) => {}
             Ok(Some(item)) => self.answer_page(page, item, shared, builder),
@@ -130,7 +133,8 @@ impl Conversation {
         shared.enqueue_answer(&self.membership, packet.into(), page.asker, builder);
     }
 
-    /// Sends the local re-anchor votes at the head for other instances than the current one.
+    /// Sends `requester` the local agent's re-anchor votes that select the head but target a Router instance
+    /// other than the current one.
     fn send_earlier_votes(&self, requester: AgentId, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         for votes in self.candidates.earlier(shared.instance, &self.chain) {
             if let Some(vote) = votes.get(&shared.local_id) {
@@ -140,7 +144,8 @@ impl Conversation {
         }
     }
 
-    /// Answers that the local agent has no item after the requested position.
+    /// Responds to a catch-up request with "incomplete": the local agent has no item after the requested
+    /// position.
     fn answer_incomplete(
         &self,
         request: &CatchUpRequest,
@@ -163,7 +168,7 @@ impl Conversation {
     }
 }
 
-/// Signs the attestation of an answer to `request`. Attestations are never stored.
+/// Signs the attestation for a response to a catch-up `request`. Attestations are never stored.
 fn attest(
     request: &CatchUpRequest,
     (item_kind, item_hash, has_more): (CatchUpItemKind, Option<CatchUpItemHash>, bool),

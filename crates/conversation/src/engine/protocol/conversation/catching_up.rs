@@ -12,13 +12,15 @@ use crate::values::{
 use crate::verification::{VerifiedCatchUpIncomplete, VerifiedCatchUpItem, VerifiedCatchUpPage};
 
 impl Conversation {
-    /// Notes at startup that a message is still in the outbox, so that waking does not queue it again.
+    /// Records at startup that a message is still in the outbox, so that it is not queued again when the
+    /// conversation wakes.
     pub(crate) fn restore_pending(&mut self, plaintext: Vec<u8>) {
         self.dormancy.restore_pending(plaintext);
     }
 
-    /// Becomes dormant, because the engine has reached a Router instance that is new to it. `may_have_missed` says
-    /// whether the engine has read from another instance.
+    /// Makes the conversation dormant, because the engine has connected to a new Router instance or has just
+    /// loaded the conversation. `may_have_missed` indicates that the engine previously read from a different
+    /// instance, and so may have missed messages.
     pub(crate) fn suspend(
         &mut self,
         may_have_missed: bool,
@@ -34,7 +36,8 @@ impl Conversation {
         builder.cancel_timer(TimerId::CatchUp(self.id()));
     }
 
-    /// Does the work that was deferred, if there is any. Call this before the conversation handles anything.
+    /// Wakes a dormant conversation and performs its deferred resumption or recovery, if any. Call this
+    /// before passing the conversation any input.
     pub(crate) fn wake(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let Some(work) = shared.instance.and_then(|_| self.dormancy.wake()) else {
             return;
@@ -55,14 +58,15 @@ impl Conversation {
         self.show_wait(shared, builder);
     }
 
-    /// Queues the copies that are owed.
+    /// Queues the action-certified copy of each staged record whose copy was not queued before the restart.
     pub(super) fn send_owed(&self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         for record_hash in resume.owed() {
             self.send_copy(record_hash, shared, builder);
         }
     }
 
-    /// Queues the copies that are owed, and the local signature and vote for the locked action unless they are queued.
+    /// Queues the record copies that `resume` lists as unsent, plus the local signature and vote for the
+    /// locked action unless they are already in the outbox.
     pub(super) fn send_again(&self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.send_owed(resume, shared, builder);
         let Some(locked) = self.voting.locked() else {
@@ -82,8 +86,8 @@ impl Conversation {
         }
     }
 
-    /// Recovers, because the Router may have dropped unread messages. A conversation that is dormant or not read defers
-    /// this until it wakes.
+    /// Starts a recovery, because the Router may have dropped unread messages. If the conversation is dormant
+    /// or its topic is not being read, the recovery is deferred until it wakes.
     pub(crate) fn on_gap(&mut self, is_read: bool, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.dormancy.is_awake() || !is_read {
             return self.dormancy.defer(Work::Recover);
@@ -99,14 +103,16 @@ impl Conversation {
         self.begin_run(reason, resume, shared, builder);
     }
 
-    /// The reason to re-anchor, if the chain is anchored to another Router instance than the current one.
+    /// Returns the reason to re-anchor if the chain is anchored to a Router instance other than the current
+    /// one.
     pub(super) fn instance_change(&self, shared: &Shared) -> Option<RecoveryReason> {
         let anchored = self.chain.instance();
         let current = shared.instance?;
         (anchored != current).then_some(RecoveryReason::RouterInstanceChanged { anchored, current })
     }
 
-    /// Fences the conversation and requests the missing history. Replaces any earlier run.
+    /// Starts a recovery run, replacing any earlier one: fences the conversation (suspends its normal
+    /// traffic) and requests the missing history.
     pub(super) fn begin_run(
         &mut self,
         reason: RecoveryReason,
@@ -122,7 +128,8 @@ impl Conversation {
         self.show_status(builder);
     }
 
-    /// Begins a run that has sent nothing yet. Returns whether it must ask the members before it settles.
+    /// Suspends normal traffic and starts a recovery run, without sending anything yet. Returns whether the
+    /// run must send a catch-up request before it can treat the local position as the end of the history.
     pub(super) fn fence(
         &mut self,
         reason: RecoveryReason,
@@ -138,27 +145,30 @@ impl Conversation {
             .recovery
             .begin(reason, request, self.membership.len(), resume);
         if is_reanchoring {
-            // These messages belong to a previous Router instance. Those still needed are created again.
+            // The pending messages were meant for a previous Router instance. Any that are still needed will
+            // be recreated.
             shared.outbox.discard(self.id(), builder);
         }
         // The head's successor may be among the lost messages.
         self.early.clear();
-        // No GENESIS can be certified without the local signature, so there is nothing to request. A program that sleeps
-        // is not awake for long enough to use up its retries, and so acts at once as `Task::SettleEmpty` does. But it keeps a
-        // GENESIS with all signatures, which it is about to stage.
+        // A GENESIS cannot be certified without the local signature, so an empty conversation with no lock
+        // has nothing to request. A sleeping agent is never awake long enough to exhaust its retries, so it
+        // skips the request even with a lock, and acts immediately as `Task::SettleEmpty` would. It does keep
+        // a fully signed GENESIS, which it is about to stage.
         let may_be_certified = self.voting.locked().is_some_and(|locked| {
             locked.is_staged() || locked.action_complete(&self.membership) || !shared.local.sleeps()
         });
         !is_reanchoring || !self.chain.is_empty() || may_be_certified
     }
 
-    /// Sends a new request for the local position.
+    /// Sends a new catch-up request for the item after the local position.
     pub(super) fn ask(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let task = self.next_request(shared);
         self.carry_out(task, shared, builder);
     }
 
-    /// Makes the run ask about the local position.
+    /// Points the recovery run at the local position with a new catch-up request, and returns the task that
+    /// sends it.
     pub(super) fn next_request(&mut self, shared: &Shared) -> Task {
         let needs_everyone = self
             .candidates
@@ -168,7 +178,7 @@ impl Conversation {
         self.recovery.ask(self.catch_up_request(shared), needs_everyone)
     }
 
-    /// Builds the request for the local position. Both hashes are null before GENESIS.
+    /// Builds the catch-up request for the local position. Both hashes are null before GENESIS.
     fn catch_up_request(&self, shared: &Shared) -> CatchUpRequest {
         let known_record_hash = self.chain.head().copied();
         CatchUpRequest {
@@ -182,21 +192,21 @@ impl Conversation {
         }
     }
 
-    /// Requests the next item, after the head or the anchor changed during a run.
+    /// Requests the next item after the head or the anchor has changed. Does nothing outside a recovery run.
     pub(super) fn move_on(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if self.recovery.on_moved() {
             self.ask(shared, builder);
         }
     }
 
-    /// Restarts a paused recovery, because the transport has reached the same Router instance again.
+    /// Restarts a paused recovery, because the transport has reconnected to the same Router instance.
     pub(crate) fn on_reconnected(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if self.dormancy.is_awake() && !self.recovery.is_parked() {
             self.rearm(shared, builder);
         }
     }
 
-    /// Restarts a paused run's retries, after activity from the host or the transport.
+    /// Restarts the retries of a paused recovery run, following activity from the host or the transport.
     pub(super) fn rearm(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let task = self.recovery.on_activity();
         self.carry_out(task, shared, builder);
@@ -204,7 +214,8 @@ impl Conversation {
 
     /// Handles the catch-up timer.
     pub(crate) fn retry_catch_up(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        // A program that sleeps is never awake until its retries run out, so it would wait for an absent member for ever.
+        // A sleeping agent never stays awake until its retries run out, so without settling early it would
+        // wait forever for an absent member.
         let early = shared
             .local
             .sleeps()
@@ -233,7 +244,8 @@ impl Conversation {
         }
     }
 
-    /// Counts a member's answer that it has no next item.
+    /// Verifies and counts a member's "incomplete" response, which states that it has no item after the
+    /// requested position.
     pub(super) fn on_incomplete(
         &mut self,
         sender: AgentId,
@@ -248,7 +260,7 @@ impl Conversation {
         Ok(())
     }
 
-    /// Does what the run decided.
+    /// Performs the `task` that the recovery run decided on.
     pub(super) fn carry_out(&mut self, task: Task, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let Some(run) = self.recovery.run() else { return };
         let timer = TimerId::CatchUp(self.id());
@@ -276,14 +288,15 @@ impl Conversation {
         }
     }
 
-    /// Sets the timer for repeating the vote or successor that is sent at a settled position.
+    /// Sets the timer for resending the local re-anchor vote or staged successor, once catch-up has found the
+    /// end of the history.
     pub(super) fn schedule_retry(&self, builder: &mut StepBuilder<'_>) {
         let Some(run) = self.recovery.run() else { return };
         let at_ms = builder.now_ms + run.retry_delay_ms(builder.randomness);
         builder.set_timer(TimerId::CatchUp(self.id()), at_ms);
     }
 
-    /// Ends the run and resumes normal traffic.
+    /// Ends the recovery run and resumes normal traffic.
     pub(super) fn end_run(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let Some(mut run) = self.recovery.end() else {
             return;

@@ -15,8 +15,8 @@ use crate::values::{
 use crate::verification::VerifiedCertifiedRecord;
 
 impl Conversation {
-    /// Stages the locked action once it has enough signatures, and certifies it once it also has enough durability votes.
-    /// Call this after any change that may let the action go on.
+    /// Stages the locked action once it has enough signatures, and certifies it once it also has enough
+    /// durability votes. Call this after any change that may let the action advance.
     pub(crate) fn evaluate(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         while let Some(locked) = self.voting.locked() {
             match locked.due(self.may_stage(), &self.membership) {
@@ -32,13 +32,14 @@ impl Conversation {
         }
     }
 
-    /// After voting to re-anchor, a member stages no more records under the old anchor. A GENESIS also waits for the topic
-    /// signatures.
+    /// Returns whether the local agent may stage a record now. After voting to re-anchor, it stages no more
+    /// records under the old anchor. A GENESIS must also wait for every member's topic signature.
     fn may_stage(&self) -> bool {
         !self.candidates.is_leaving() && (self.has_begun() || self.topic.unconfirmed.is_empty())
     }
 
-    /// Stages a record for the first time, then sends its action-certified copy, then the durability vote.
+    /// Stages the locked action's record for the first time, then sends its action-certified copy followed by
+    /// the durability vote.
     fn stage(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         assert!(
             !self.candidates.is_leaving(),
@@ -49,7 +50,8 @@ impl Conversation {
             return;
         };
         locked.report(Stage::ActionComplete, builder);
-        // The lock may have come with the certificate, and not from a proposal.
+        // Report the lock here too, because it may have come from a received certificate rather than a
+        // proposal.
         shared.tell(&self.membership, Fact::Locked);
         let action_hash = *locked.record().action_hash();
         let record_hash = *locked.record().hash();
@@ -78,8 +80,9 @@ impl Conversation {
         }
     }
 
-    /// Queues the action-certified copy that a member must send for each record it stages. A record that is no longer
-    /// in memory needs none: it was dropped with its anchor, or the history has moved on.
+    /// Queues the action-certified copy that a member must send for each record it stages. Does nothing if
+    /// the record is no longer in memory, because then it was dropped with its anchor or the history has
+    /// moved on.
     pub(super) fn send_copy(
         &self,
         record_hash: &RecordHash,
@@ -101,7 +104,8 @@ impl Conversation {
         shared.enqueue_copy(&self.membership, packet.into(), epoch, *record_hash, builder);
     }
 
-    /// Certifies the locked action. One transition stores the new head, all evidence, and the completion or delivery.
+    /// Certifies the locked action. A single transition stores the new head, all evidence, and either the
+    /// completion of a local post or the delivery of a remote one.
     fn certify(
         &mut self,
         certified: VerifiedCertifiedRecord,
@@ -158,7 +162,8 @@ impl Conversation {
         }
     }
 
-    /// Extends the MAC over a record that takes no more late signatures. Its row is rebuilt from memory, because the store may have changed.
+    /// Extends the chained MAC to cover a record that no longer accepts late signatures. The record's row is
+    /// rebuilt from memory, because the stored copy may have been altered.
     fn cover_record(&mut self, old: &ActionProgress, shared: &Shared, builder: &mut StepBuilder<'_>) {
         if old.ordinal() != Some(self.mac.records) {
             return;
@@ -173,7 +178,8 @@ impl Conversation {
         });
     }
 
-    /// Builds the record's completion: a finished local post, or a pending delivery and its effect.
+    /// Builds the outcome of certifying a record: a finished local post or, for another member's post, a
+    /// pending delivery and the effect that hands it to the host.
     fn completion(
         &self,
         certified: &VerifiedCertifiedRecord,
@@ -210,7 +216,7 @@ impl Conversation {
         Some((Completion::Delivery(state), Some(Effect::Deliver(delivery))))
     }
 
-    /// Handles a received certified record: applies it in one transition, without a local vote.
+    /// Handles a certified record received from a member, applying it in one transition without a local vote.
     pub(super) fn on_certified(
         &mut self,
         value: CertifiedRecord,
@@ -230,14 +236,15 @@ impl Conversation {
         self.apply_certified(&verified, shared, builder)
     }
 
-    /// Applies a verified record that was received whole, on its own or in a catch-up page.
+    /// Applies a verified record that arrived already certified, either on its own or in a catch-up page.
     pub(super) fn apply_certified(
         &mut self,
         verified: &VerifiedCertifiedRecord,
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
-        // After voting to leave an anchor, store no local vote under it, not even one inside a certificate.
+        // After voting to leave an anchor, never store a local durability vote under it, not even one inside
+        // a certificate.
         let is_allowed =
             |vote: &&VerifiedEvidence| !self.candidates.is_leaving() || *vote.signer() != shared.local_id;
         let votes: Vec<VerifiedEvidence> = verified.votes().iter().filter(is_allowed).cloned().collect();
@@ -260,7 +267,7 @@ impl Conversation {
             locked.report(Stage::Stored { by: *vote.signer() }, builder);
         }
         self.certify(certified, true, shared, builder);
-        // The adopted foundation may be anchored to another Router instance.
+        // An adopted GENESIS may be anchored to a different Router instance, which calls for a re-anchor.
         if !self.recovery.is_reanchoring()
             && let Some(reason) = self.instance_change(shared)
         {
@@ -269,7 +276,8 @@ impl Conversation {
         Ok(())
     }
 
-    /// Whether records may be applied early now. Where a quorum needs every member, none can have been missed.
+    /// Returns whether missed records may currently be applied early, without signing or voting for them. If
+    /// a quorum requires every member, no record can have been missed.
     pub(crate) fn may_apply_early(&self) -> bool {
         !self.membership.needs_everybody()
             && self.has_begun()
@@ -277,7 +285,8 @@ impl Conversation {
             && self.is_recovered()
     }
 
-    /// Opens a message, and returns its record if that is certified. Changes nothing.
+    /// Decrypts and verifies a message, and returns the certified record that it contains, if any. Does not
+    /// change the conversation.
     pub(crate) fn open_certified(
         &self,
         message: &HintedMessage,
@@ -291,7 +300,8 @@ impl Conversation {
         VerifiedCertifiedRecord::verify(*record, &self.membership, &mut shared.memory).ok()
     }
 
-    /// Applies `record` if it extends the head and `successor` extends it. Returns whether it did.
+    /// Applies `record` without signing or voting for it, provided that it extends the head and `successor`
+    /// extends it. Returns whether it was applied.
     pub(crate) fn apply_early(
         &mut self,
         record: &VerifiedCertifiedRecord,

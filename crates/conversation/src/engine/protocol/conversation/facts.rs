@@ -1,4 +1,5 @@
-//! What the protocol tells the other parts about a step. They read it when the step ends.
+//! Events that the protocol reports to the engine's other components, which read them at the end of each
+//! step.
 
 use conclave_crypto::AgentId;
 
@@ -9,10 +10,10 @@ use crate::values::PostId;
 pub(crate) enum Fact {
     /// A post was locked at the head.
     Locked,
-    /// The post of this author with this id was certified.
+    /// The post with this author and id was certified.
     Certified(AgentId, PostId),
-    /// The local agent queued a proposal, signature or vote that it never made before.
+    /// The local agent queued a new proposal, signature or vote, as opposed to a resend.
     Made,
-    /// The members may never get what was sent so far: a recovery began, or the topic changed.
+    /// The messages sent so far may never reach the members, because a recovery started or the topic changed.
     Lost,
 }

@@ -1,4 +1,5 @@
-//! Founds a conversation, and replaces its genesis anchor for as long as it has no record.
+//! Creates a conversation, and replaces its genesis anchor when necessary until its first record is
+//! certified.
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
@@ -20,7 +21,7 @@ use crate::verification::{
 };
 
 impl Conversation {
-    /// Creates the conversation for a first local post. [`bind`](Self::bind) stores it.
+    /// Creates a conversation in memory for a first post by the local agent. [`bind`](Self::bind) stores it.
     pub(crate) fn for_first_post(
         membership: &Membership,
         instance: RouterInstanceId,
@@ -51,7 +52,8 @@ impl Conversation {
         if genesis.post_intent.author_agent_id != sender {
             return Err(Ignored::ForeignProposal);
         }
-        // A local post is stored together with its conversation.
+        // A genuine local post is stored together with its conversation, so it cannot belong to an unknown
+        // one.
         if sender == shared.local_id {
             return Err(Ignored::NotOurPost);
         }
@@ -91,7 +93,8 @@ impl Conversation {
         )
     }
 
-    /// Restarts an empty conversation under the new Router instance, and proposes its posts again.
+    /// Restarts a conversation that has no records under the new Router instance, and proposes its posts
+    /// again.
     pub(super) fn restart_empty(
         &mut self,
         instance: RouterInstanceId,
@@ -108,12 +111,13 @@ impl Conversation {
         self.end_run(shared, builder);
     }
 
-    /// Stages and votes for a GENESIS that every member signed, unless another one is staged. The empty conversation's
-    /// own anchor does not matter: a member that has restarted returns to the anchor of this GENESIS.
+    /// Stages and votes for a GENESIS that every member has signed, unless a different one is already staged.
+    /// The empty conversation's own anchor does not matter: a member that has restarted the conversation
+    /// under another anchor switches back to the anchor of this GENESIS.
     ///
-    /// The signers may not know whether this GENESIS was certified under its Router instance. So an endpoint votes for
-    /// only one GENESIS across all instances, and signs no other after staging one. Two certificates would have an
-    /// honest voter in common, so at most one GENESIS is ever certified.
+    /// The signers may not know whether this GENESIS was certified under its Router instance. An endpoint
+    /// therefore votes for only one GENESIS across all instances, and signs no other after staging one. Any
+    /// two certificates would have an honest voter in common, so at most one GENESIS is ever certified.
     pub(super) fn take_genesis(
         &mut self,
         genesis: &VerifiedActionCertifiedRecord,
@@ -124,7 +128,8 @@ impl Conversation {
         if staged.is_some_and(|staged| staged != *genesis.record().hash()) {
             return Err(Ignored::LockedAndStaged);
         }
-        // Checked before the anchor changes: a member that drops its lock without staging could sign a second GENESIS.
+        // Check this before changing the anchor, because a member that dropped its lock without staging could
+        // sign a second GENESIS.
         if staged.is_none() && !self.topic.unconfirmed.is_empty() {
             return Err(Ignored::TopicUnconfirmed);
         }
@@ -141,9 +146,11 @@ impl Conversation {
         Ok(())
     }
 
-    /// Switches an empty conversation to the anchor of a certified GENESIS, if that differs.
+    /// Switches an empty conversation to the anchor of a certified GENESIS, if that anchor differs from its
+    /// own.
     ///
-    /// No other GENESIS can be certified, not even one staged here; see [`take_genesis`](Self::take_genesis).
+    /// This is safe because no other GENESIS can be certified, not even one staged locally; see
+    /// [`take_genesis`](Self::take_genesis).
     pub(super) fn take_foundation(
         &mut self,
         genesis: &VerifiedCertifiedRecord,
@@ -188,7 +195,7 @@ impl Conversation {
         }
     }
 
-    /// Whether a stored membership is byte for byte this conversation's.
+    /// Returns whether a stored membership row matches this conversation's membership byte for byte.
     pub(crate) fn has_membership_row(&self, row: &MembershipRow) -> bool {
         self.membership_row() == *row
     }
@@ -202,7 +209,8 @@ impl Conversation {
     }
 }
 
-/// Whether messages can be sealed to every member. A card's key might not be a curve point.
+/// Returns whether messages can be encrypted to every member. The key in an agent card might not be a valid
+/// curve point.
 pub(crate) fn sealable(membership: &Membership) -> bool {
     membership
         .cards()

@@ -1,8 +1,8 @@
-//! Detects that another endpoint uses the local agent's key, as happens when a store is copied.
+//! Detects that another endpoint is using the local agent's key, as happens when a store is copied.
 //!
-//! The proof is a post that this key signed and this store does not have. A store writes a post before it signs for
-//! it and never deletes it, so no replay of old messages is such a proof. The signature is verified first, so no other
-//! member can forge one.
+//! The proof is a post that was signed with this key but is missing from this store. A local post is always
+//! stored before it is signed and is never deleted, so replaying old messages cannot produce a false
+//! positive. The signature is verified first, so another member cannot forge the proof.
 
 use super::{Conversation, Shared};
 use crate::membership::Membership;
@@ -10,7 +10,8 @@ use crate::outer_message::OuterMessage;
 use crate::values::{CatchUpItem, DirectPacket, Plaintext, PostIntent};
 use crate::verification::VerifiedActionCertifiedRecord;
 
-/// Whether a verified outer message proves that the key is used elsewhere. `conversation` is `None` if it is not stored.
+/// Returns whether a verified outer message proves that the local agent's key is in use elsewhere.
+/// `conversation` is `None` if the conversation is not stored.
 pub(crate) fn proves_other_use(
     outer: &OuterMessage,
     membership: &Membership,

@@ -1,4 +1,4 @@
-//! Passes a member's verified message to the rule that handles it.
+//! Dispatches a member's verified message to its handler.
 
 use conclave_crypto::AgentId;
 
@@ -10,10 +10,12 @@ use crate::engine::protocol::heads::Reply;
 use crate::values::{DirectPacket, Plaintext};
 
 impl Conversation {
-    /// Whether a message with this hint can bring nothing that is needed, so that it is dropped unopened (decision 0055).
+    /// Returns whether a message with this hint is known to be redundant, so that it can be dropped without
+    /// decrypting it (decision 0055).
     ///
-    /// Every member sends a copy of each record, and every author the head. A recovery drops nothing, because any member's
-    /// message restarts its retries.
+    /// Redundant messages are common, because every member sends a copy of each record and every author
+    /// resends the head. Nothing is dropped during a recovery, because a message from any member restarts its
+    /// retries.
     pub(crate) fn knows(&self, hint: Hint) -> bool {
         let is_staged = |record| {
             self.voting
@@ -41,7 +43,8 @@ impl Conversation {
             return self.on_fenced(sender, plaintext, shared, builder);
         }
         let taken = self.on_recovered(sender, plaintext, shared, builder);
-        // Two programs that sleep would otherwise answer each other's repetitions at every start.
+        // Duplicates must not resume resends, or two sleeping agents would respond to each other's resends
+        // every time they start.
         let is_repetition = shared.local.sleeps() && taken == Err(Ignored::Duplicate);
         if sender != shared.local_id && !is_repetition {
             self.resume_resends(shared, builder);
@@ -76,7 +79,7 @@ impl Conversation {
                 | DirectPacket::CatchUpPage(_)
                 | DirectPacket::CatchUpIncomplete(_),
             ) => Err(Ignored::NotRecovering),
-            // A notice is no message of the protocol.
+            // Post notices are not protocol messages.
             Plaintext::Notice(_) => Err(Ignored::NoSubject),
         }
     }
@@ -130,13 +133,14 @@ impl Conversation {
             Plaintext::Packet(DirectPacket::CompletedReanchor(completed)) => {
                 self.on_completed_reanchor(sender, *completed, shared, builder)
             }
-            // A notice is no message of the protocol.
+            // Post notices are not protocol messages.
             Plaintext::Notice(_) => Err(Ignored::NoSubject),
         }
     }
 
-    /// Whether a message shows that its sender is there now. A restored topic still has the posts from before the restore,
-    /// but a member that returns begins with a recovery of its own.
+    /// Returns whether a message shows that its sender is online now. A topic restored from a backup still
+    /// contains the posts from before the restore, so those prove nothing, whereas a returning member starts
+    /// with a recovery of its own.
     fn shows_presence(&self, plaintext: &Plaintext) -> bool {
         match plaintext {
             Plaintext::Packet(
@@ -152,7 +156,8 @@ impl Conversation {
         }
     }
 
-    /// Handles a message about heads. Returns the message to publish in reply, if there is one.
+    /// Handles a message in the exchange by which members confirm where the history ends. Returns the message
+    /// to publish in reply, if any.
     pub(crate) fn on_head_message(
         &mut self,
         message: HeadMessage,

@@ -1,4 +1,5 @@
-//! A [`Conversation`] passes facts to its parts, and acts on their decisions. Start at `on_message` in `messages`.
+//! A [`Conversation`] passes facts to its components and acts on their decisions. Start at `on_message` in
+//! `messages`.
 //!
 //! The first five files follow a post from its author to its certificate.
 //!
@@ -6,17 +7,18 @@
 //! | - | - |
 //! | `sending` | stores a local post |
 //! | `proposing` | proposes it, resends the proposal, and proposes again at a new head |
-//! | `messages` | passes a member's message to its handler |
-//! | `signing` | signs the locked action, and takes the members' signatures and votes |
+//! | `messages` | dispatches a member's message to its handler |
+//! | `signing` | signs the locked action, and collects the members' signatures and votes |
 //! | `certifying` | stages a record, votes for it, and certifies it |
-//! | `genesis` | founds a conversation, and replaces its anchor while it has no record |
+//! | `genesis` | creates a conversation, and replaces its anchor while it has no record |
 //! | `answers` | answers the members' catch-up requests |
 //! | `catching_up` | wakes a conversation, and carries out a recovery run |
-//! | `resuming` | resumes after a restart, and keeps a program that sleeps from repeating itself |
-//! | `reanchoring`, `successors` | vote for a re-anchor and complete it, unless a successor of the head is staged |
-//! | `queries`, `reports` | tell the engine and the owner about the conversation |
-//! | `shared`, `facts`, `post_ids` | the state that all conversations use, and what a step did |
-//! | `key_use` | detects that another endpoint uses the agent's key |
+//! | `resuming` | resumes after a restart, and keeps a sleeping agent from resending needlessly |
+//! | `reanchoring` | votes for a re-anchor and completes it |
+//! | `successors` | handles a staged successor of the head, which rules out a re-anchor vote |
+//! | `queries`, `reports` | expose the conversation's state to the engine and the host application |
+//! | `shared`, `facts`, `post_ids` | hold the state shared by all conversations, and a step's events |
+//! | `key_use` | detects that another endpoint is using the agent's key |
 
 mod answers;
 mod catching_up;
@@ -62,13 +64,14 @@ pub(crate) use self::post_ids::OwnPostIds;
 pub use self::queries::{ConversationView, LockedPost};
 pub(crate) use self::shared::{Numbers, Shared};
 
-/// The stored conversations.
+/// The stored conversations, by id.
 pub(crate) type Conversations = LiteMap<ConversationId, Conversation>;
 
-/// All that the protocol knows about a conversation's topic.
+/// Everything that the protocol knows about a conversation's topic.
 #[derive(Clone, Debug)]
 pub(crate) struct TopicFacts {
-    /// Whether the local agent can publish on the topic. Until then it proposes nothing.
+    /// Whether the local agent has the topic's secret, and so can publish on it. Nothing is proposed without
+    /// it.
     pub(crate) has_secret: bool,
     /// The members that have yet to confirm that they use this topic. Until all have, no GENESIS is staged.
     pub(crate) unconfirmed: Vec<AgentId>,
@@ -83,30 +86,31 @@ pub(crate) struct Conversation {
     // The certified history.
     chain: Chain,
     recent: Recent,
-    /// Covers the records before `recent`. A lazy engine resumes no MAC, so there it may cover none.
+    /// The chained MAC over the records older than `recent`, which lets a later startup skip verifying their
+    /// signatures. A lazy engine does not restore the MAC, so there it may cover no records.
     mac: ChainMac,
     early: EarlyRecords,
 
-    // The way of the next post. The locked action moves from `voting` to `recent` when it is certified.
+    // The progress of the next post. The locked action moves from `voting` to `recent` once it is certified.
     intents: Intents,
     authoring: Authoring,
     voting: Voting,
     resend_state: ResendState,
 
-    // Missing history: the other members', and our own.
+    // Catch-up and recovery, both the other members' and our own.
     answering: Answering,
     recovery: Recovery,
     candidates: Candidates,
     dormancy: Dormancy,
 
-    // These two have no effect on the history.
+    // These two fields have no effect on the history.
     reported: Reported,
     heads: Heads,
 }
 
 impl Conversation {
-    /// Joins the parts whose state is stored. The conversation proposes and stages nothing before
-    /// [`set_topic`](Self::set_topic).
+    /// Assembles a conversation from the components whose state is persisted. It does not propose or stage
+    /// anything until [`set_topic`](Self::set_topic) is called.
     pub(super) fn of_parts(
         membership: Arc<Membership>,
         chain: Chain,
@@ -139,13 +143,14 @@ impl Conversation {
         }
     }
 
-    /// Replaces the facts about the topic. Call this when the conversation is new, and whenever they change before
-    /// the first record.
+    /// Updates what the conversation knows about its topic. Call this when the conversation is created, and
+    /// whenever the facts change before the first record is certified.
     pub(crate) fn set_topic(&mut self, topic: TopicFacts) {
         self.topic = topic;
     }
 
-    /// Continues the MAC that a start has computed.
+    /// Sets the chained MAC that was computed over the stored records at startup, so that later records
+    /// extend it.
     pub(crate) fn resume_mac(&mut self, mac: ChainMac) {
         self.mac = mac;
     }

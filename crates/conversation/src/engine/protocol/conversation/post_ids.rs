@@ -1,4 +1,4 @@
-//! Tells at once that a post id is new, so that a send need not search every conversation for it.
+//! A fast check that a post id is new, so that a send need not search every conversation for it.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,8 @@ use conclave_crypto::AgentId;
 use super::Conversations;
 use crate::values::PostId;
 
-/// The first eight bytes of the id of each local post. Ids are random, so a false match is rare, and only costs a search.
+/// A set of the first eight bytes of every local post's id. Ids are random, so a false positive is rare and
+/// only costs a search.
 #[derive(Debug, Default)]
 pub(crate) struct OwnPostIds(BTreeSet<u64>);
 
@@ -26,7 +27,8 @@ impl OwnPostIds {
         self.0.insert(prefix(post_id));
     }
 
-    /// False only if no local post has this id.
+    /// Returns whether a local post may have this id. False positives are possible, but false negatives are
+    /// not.
     pub(crate) fn may_contain(&self, post_id: &PostId) -> bool {
         self.0.contains(&prefix(post_id))
     }

@@ -1,4 +1,5 @@
-//! Proposes the oldest local post, resends the proposal, and proposes again at a new head. Start at `propose`.
+//! Proposes the oldest local post, resends the proposal, and proposes again at a new head. Start at
+//! `propose`.
 
 use super::{Conversation, Fact, Shared};
 use crate::binding::Epoch;
@@ -8,7 +9,8 @@ use crate::engine::protocol::recovery::Resume;
 use crate::values::DirectPacket;
 
 impl Conversation {
-    /// Proposes the oldest unfinished post at the head, unless that is done already or cannot succeed.
+    /// Proposes the oldest unfinished post at the head, unless it is already proposed or the proposal cannot
+    /// succeed.
     pub(super) fn propose(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if self.open_proposal(shared) {
             self.send_proposal(shared, builder);
@@ -16,7 +18,8 @@ impl Conversation {
         }
     }
 
-    /// Like [`propose`](Self::propose), after a restart: does not queue a proposal that is still in the outbox.
+    /// Proposes the oldest unfinished post after a restart. Unlike [`propose`](Self::propose), does not queue
+    /// a proposal that is still in the outbox.
     pub(super) fn resume_proposal(
         &mut self,
         resume: &Resume,
@@ -34,7 +37,7 @@ impl Conversation {
         }
     }
 
-    /// Proposes the oldest post, or restarts the paused recovery that keeps it back.
+    /// Proposes the oldest unfinished post, or restarts the paused recovery that is blocking it.
     pub(super) fn try_proposing(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.rearm(shared, builder);
         self.propose(shared, builder);
@@ -49,7 +52,8 @@ impl Conversation {
         }
     }
 
-    /// Replaces the post that must wait, and proposes the oldest post if that was released.
+    /// Sets which local post must wait for another member's post, and proposes the oldest post if this
+    /// unblocks it.
     pub(crate) fn set_dependency(
         &mut self,
         dependency: Option<Dependency>,
@@ -62,12 +66,14 @@ impl Conversation {
         }
     }
 
-    /// Handles the resend timer. For `busy_ms` more milliseconds, missing signatures are no sign of a lost proposal.
+    /// Handles the resend timer, resending the open proposal if necessary. For the next `busy_ms`
+    /// milliseconds, missing signatures do not indicate that the proposal was lost.
     pub(crate) fn resend(&mut self, busy_ms: u64, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.is_recovered() || shared.instance.is_none() {
             return;
         }
-        // A lock at the head is our proposal's, or one that no copy can replace.
+        // Treat any lock as our proposal having been read back: the lock is either on that proposal or on one
+        // that a resend cannot displace.
         if !self.resend_state.allows_resend(self.is_locked()) {
             return;
         }
@@ -89,7 +95,8 @@ impl Conversation {
         }
     }
 
-    /// Opens the next post's proposal, if it can win the head and is not open yet. Returns whether it did.
+    /// Opens a proposal for the next local post, if it can still win the position at the head and is not
+    /// already open. Returns whether it was opened.
     pub(super) fn open_proposal(&mut self, shared: &mut Shared) -> bool {
         let can_send = self.is_recovered() && shared.instance.is_some() && self.topic.has_secret;
         let Some(post) = self.intents.next().filter(|_| can_send && !self.early.has_head()) else {
@@ -114,13 +121,15 @@ impl Conversation {
         self.authoring.start_waiting(self.id(), builder);
     }
 
-    /// Queues the head's certified record, then the proposal. A GENESIS has no head and carries invitations.
+    /// Queues the head's certified record, followed by the open proposal. A GENESIS has no preceding record
+    /// and is sent with invitations instead.
     fn queue_proposal(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         assert!(self.is_recovered(), "a fenced conversation proposes nothing");
         let Some(proposal) = self.authoring.plaintext() else {
             return;
         };
-        // A lock shows that the topic has a proposal for this position, which the backend keeps. Later copies may expire.
+        // A lock means that the topic already has a proposal for this position, which the backend retains, so
+        // later copies can be allowed to expire.
         let epoch = if self.is_locked() {
             Epoch::NONE
         } else {

@@ -1,4 +1,4 @@
-//! Answers the questions of the engine and of the store's owner about a conversation. Nothing here changes it.
+//! Read-only queries about a conversation, for the engine and the store owner.
 
 use conclave_crypto::{AgentCard, AgentId};
 
@@ -14,31 +14,31 @@ use crate::engine::protocol::recovery::Run;
 use crate::membership::Membership;
 use crate::values::{CertifiedRecord, PostId, PostIntent, PostIntentHash, RecordCore, RecordHash};
 
-/// A summary of a conversation for the store's owner.
+/// A summary of a conversation's state, for the store owner (the code that runs the engine).
 #[derive(Clone, Copy, Debug)]
 pub struct ConversationView<'a> {
-    /// Its members.
+    /// The conversation's members.
     pub membership: &'a Membership,
-    /// Whether it is recovering.
+    /// Whether the conversation is recovering.
     pub status: ConversationStatus,
-    /// How many certified records it has.
+    /// The number of certified records.
     pub records: u64,
-    /// How many posts of the local agent are unfinished.
+    /// The number of local posts that are stored but not yet certified.
     pub unfinished: usize,
 }
 
 /// The uncertified post that is locked at a conversation's head.
 #[derive(Clone, Debug)]
 pub struct LockedPost<'a> {
-    /// The post.
+    /// The post's intent, which holds its author, id and content.
     pub intent: &'a PostIntent,
     /// Whether the post is a GENESIS, which every member must sign.
     pub is_genesis: bool,
-    /// Whether its record is staged locally.
+    /// Whether the post's record is staged (durably stored) locally.
     pub is_stored: bool,
-    /// The members known to have signed its action.
+    /// The members known to have signed the post's action.
     pub signed_by: Vec<AgentId>,
-    /// The members known to have stored its record.
+    /// The members known to have stored the post's record.
     pub stored_by: Vec<AgentId>,
 }
 
@@ -77,13 +77,14 @@ impl Conversation {
         })
     }
 
-    /// Whether a message will be queued without any other member's help: the signature on the local proposal once that
-    /// is read back, or an answer whose rows are being read.
+    /// Returns whether a message will be queued without any input from other members: either the signature on
+    /// the local proposal, once that is read back, or a catch-up response whose rows are being read.
     pub(crate) fn is_about_to_send(&self) -> bool {
         self.awaits_own_proposal() || self.answering.reads() > 0
     }
 
-    /// Returns the locked post if the local agent is its author and the Router has not confirmed the author's signature.
+    /// Returns the locked post if the local agent is its author and the Router has not confirmed the author's
+    /// signature.
     pub(crate) fn post_with_unsent_signature(&self, shared: &Shared) -> Option<&PostIntent> {
         let record = self.voting.locked()?.record();
         let signature = Hint::Signature(*record.action_hash());
@@ -100,7 +101,7 @@ impl Conversation {
         }
     }
 
-    /// The actions in memory: the recently certified ones, then the locked one.
+    /// Returns the actions held in memory: the recently certified ones, followed by the locked one.
     pub(super) fn actions(&self) -> impl Iterator<Item = &ActionProgress> {
         self.recent.actions().iter().chain(self.voting.locked())
     }
@@ -117,68 +118,69 @@ impl Conversation {
         &self.chain
     }
 
-    /// The number of certified records.
+    /// Returns the number of certified records.
     pub(crate) fn records(&self) -> u64 {
         self.chain.records()
     }
 
-    /// The number of completed re-anchors.
+    /// Returns the number of completed re-anchors.
     pub(crate) fn reanchors(&self) -> u64 {
         self.chain.anchors().len() as u64 - 1
     }
 
-    /// Whether a GENESIS is certified.
+    /// Returns whether the conversation's GENESIS has been certified.
     pub(crate) fn has_begun(&self) -> bool {
         !self.chain.is_empty()
     }
 
-    /// Whether an action is locked at the head.
+    /// Returns whether an action is locked at the head.
     pub(crate) fn is_locked(&self) -> bool {
         self.voting.is_locked()
     }
 
-    /// The post that is locked at the head.
+    /// Returns the post that is locked at the head, if any.
     pub(crate) fn locked_intent(&self) -> Option<&PostIntent> {
         Some(self.voting.locked()?.record().core().post_intent())
     }
 
-    /// Whether the locked action's record is staged.
+    /// Returns whether the locked action's record is staged.
     pub(crate) fn is_staged(&self) -> bool {
         self.voting.staged().is_some()
     }
 
-    /// A value that changes whenever a post is locked, staged or certified.
+    /// Returns an opaque value that changes whenever a post is locked, staged or certified.
     pub(crate) fn progress(&self) -> impl PartialEq + use<> {
         (self.records(), self.lock_progress())
     }
 
-    /// The author of the last certified post.
+    /// Returns the author of the last certified post.
     pub(crate) fn head_author(&self) -> Option<AgentId> {
         self.recent.head().map(|head| *head.record().author())
     }
 
-    /// The index in the chain of a certified post.
+    /// Returns a certified post's index in the chain.
     pub(crate) fn ordinal_of(&self, author: AgentId, post_id: PostId) -> Option<u64> {
         Some(self.chain.post(author, post_id)?.ordinal)
     }
 
-    /// The PostIntentHash of a certified post.
+    /// Returns the hash of a certified post's intent.
     pub(crate) fn hash_of(&self, author: AgentId, post_id: PostId) -> Option<PostIntentHash> {
         Some(self.chain.post(author, post_id)?.intent)
     }
 
-    /// The members whose signature on the locked action is missing; all members if none is locked.
+    /// Returns the members whose signature on the locked action is missing, or all members if no action is
+    /// locked.
     pub(crate) fn missing_signers(&self) -> Vec<AgentId> {
         self.missing(self.voting.locked().map(ActionProgress::signatures))
     }
 
-    /// Each member, with the estimated bytes of its certified posts.
+    /// Returns each member with the estimated total size of its certified posts.
     pub(crate) fn certified_bytes(&self) -> impl Iterator<Item = (AgentId, RecordBytes)> {
         let members = self.membership.cards().iter().map(AgentCard::agent_id);
         members.zip(self.chain.stored_bytes().iter().copied())
     }
 
-    /// The locked post's author, with the estimated bytes that the post will take.
+    /// Returns the locked post's author and the estimated size of the post's record.
     pub(crate) fn locked_bytes(&self) -> Option<(AgentId, RecordBytes)> {
         let locked = self.voting.locked()?;
         Some((
@@ -187,12 +189,12 @@ impl Conversation {
         ))
     }
 
-    /// The head's record.
+    /// Returns the hash of the last certified record.
     pub(crate) fn head_record(&self) -> Option<&RecordHash> {
         self.chain.head()
     }
 
-    /// The end of the certified history.
+    /// Returns where the certified history ends: the number of records and the hash of the last one.
     pub(crate) fn certified_head(&self) -> Head {
         self.chain.head().map_or(Head::EMPTY, |hash| Head {
             records: self.chain.records(),
@@ -200,7 +202,8 @@ impl Conversation {
         })
     }
 
-    /// The posts beyond the certified head.
+    /// Summarises the posts beyond the certified head: how many local posts are unfinished, and whether a
+    /// record is staged.
     pub(crate) fn pending_posts(&self) -> Pending {
         Pending {
             unfinished: u32::try_from(self.intents.posts().len()).unwrap_or(u32::MAX),
@@ -208,49 +211,51 @@ impl Conversation {
         }
     }
 
-    /// The members' verified answers to our requests that were made at or after `since_ms`.
+    /// Returns the members' verified statements of where the history ends, received in response to our
+    /// requests made at or after `since_ms`.
     pub(crate) fn head_answers(&self, since_ms: u64) -> impl Iterator<Item = &HeadStatement> {
         self.heads.answers(since_ms)
     }
 
-    /// The local agent's posts that are stored but not yet certified, oldest first.
+    /// Returns the local agent's posts that are stored but not yet certified, oldest first.
     pub(crate) fn unfinished_posts(&self) -> impl Iterator<Item = &PostIntent> {
         self.intents.posts()
     }
 
-    /// The ids of the posts of the agent `local`, certified or not.
+    /// Returns the ids of all posts by the local agent `local`, certified or not.
     pub(crate) fn own_post_ids(&self, local: AgentId) -> impl Iterator<Item = PostId> {
         let unfinished = self.unfinished_posts().map(|intent| intent.post_id);
         self.chain.post_ids(local).chain(unfinished)
     }
 
-    /// The unfinished local post with this id.
+    /// Returns the local post with this id, if it is stored but not yet certified.
     pub(crate) fn unfinished_post(&self, post_id: PostId) -> Option<&PostIntent> {
         self.unfinished_posts().find(|post| post.post_id == post_id)
     }
 
-    /// Whether a local post with this id is stored, certified or not.
+    /// Returns whether a local post with the same id as `post` is stored, certified or not.
     pub(super) fn has_post(&self, post: &PostIntent) -> bool {
         self.chain.post(post.author_agent_id, post.post_id).is_some()
             || self.unfinished_post(post.post_id).is_some()
     }
 
-    /// The local post that the host sent under this key.
+    /// Returns the local post that the host sent with this send key (idempotency key), if any.
     pub(crate) fn keyed_post(&self, key: &SendKey) -> Option<KeyedPost> {
         self.intents.keyed(key)
     }
 
-    /// The sends that wait for the conversation's posts.
+    /// Returns the send requests that are waiting for one of the conversation's posts.
     pub(crate) fn senders(&self) -> impl Iterator<Item = RequestId> {
         self.intents.senders()
     }
 
-    /// Whether this send waits for one of the conversation's posts.
+    /// Returns whether the send request `request_id` is waiting for one of the conversation's posts.
     pub(crate) fn is_awaited_by(&self, request_id: RequestId) -> bool {
         self.intents.is_awaited_by(request_id)
     }
 
-    /// Whether the local agent has proposed a post, and has not yet read that proposal or a competing one.
+    /// Returns whether the local agent has proposed a post but has not yet read that proposal, or a competing
+    /// one, from the topic.
     pub(crate) fn awaits_own_proposal(&self) -> bool {
         self.authoring.is_open() && !self.is_locked() && self.is_recovered()
     }

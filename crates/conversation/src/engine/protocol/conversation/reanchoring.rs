@@ -18,7 +18,7 @@ use crate::values::{
 use crate::verification::{VerifiedCompletedReanchor, VerifiedRouterAnchor};
 
 impl Conversation {
-    /// Ends the run or starts the re-anchor, once catch-up has found no further item.
+    /// Ends the recovery run or starts the re-anchor, once catch-up has found the end of the history.
     pub(super) fn settle(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let Some(instance) = shared.instance else { return };
         match self
@@ -95,7 +95,8 @@ impl Conversation {
         shared.tell(&self.membership, Fact::Made);
     }
 
-    /// At a settled position, sends the staged successor, or else the local vote for the candidate at the head.
+    /// Sends the staged successor of the head or, if there is none, the local vote to re-anchor at the head.
+    /// Used once catch-up has found the end of the history.
     pub(super) fn show_settled(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if self.is_staged() {
             self.show_successor(None, shared, builder);
@@ -124,7 +125,7 @@ impl Conversation {
         }
     }
 
-    /// Handles the votes that arrived before the local agent voted.
+    /// Processes the re-anchor votes that were buffered before the local agent voted.
     fn take_buffered_votes(
         &mut self,
         instance: RouterInstanceId,
@@ -190,7 +191,8 @@ impl Conversation {
         Ok(())
     }
 
-    /// Handles a re-anchor vote outside recovery. The vote is not counted, but it may make an empty conversation catch up.
+    /// Handles a re-anchor vote outside recovery. The vote is not counted, but it can trigger a catch-up in a
+    /// conversation that has no records.
     pub(super) fn on_vote_after_recovery(
         &mut self,
         vote: &VerifiedEvidence,
@@ -209,7 +211,8 @@ impl Conversation {
         Ok(())
     }
 
-    /// Switches to the new anchor once a quorum has voted for the candidate at the head.
+    /// Switches to the new anchor once a quorum has voted for the local agent's re-anchor candidate at the
+    /// head.
     fn complete_candidate(
         &mut self,
         instance: RouterInstanceId,
@@ -245,7 +248,7 @@ impl Conversation {
         if self.chain.is_extended_by(completed.body()) {
             return self.adopt(completed, shared, builder);
         }
-        // The re-anchor may apply once the items before it have arrived.
+        // The re-anchor may apply once we have the items that precede it, so request them.
         if self.recovery.on_hint(sender) {
             self.ask(shared, builder);
         }
@@ -300,14 +303,15 @@ impl Conversation {
         self.recovery.on_anchor_left();
     }
 
-    /// Drops all that belonged to the previous anchor: the lock with its staged record, the proposal and the candidates.
+    /// Drops all state tied to the previous anchor: the lock and its staged record, the open proposal, and
+    /// the re-anchor candidates.
     pub(super) fn drop_old_anchor(&mut self, builder: &mut StepBuilder<'_>) {
         self.voting.release();
         self.authoring.close(self.id(), builder);
         self.candidates.clear();
     }
 
-    /// Sends the current anchor's completed re-anchor.
+    /// Sends the members the completed re-anchor that established the current anchor.
     fn relay(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if let RouterAnchor::Completed(completed) = self.chain.current_anchor().value() {
             let packet: DirectPacket = (**completed).clone().into();

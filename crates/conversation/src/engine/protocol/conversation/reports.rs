@@ -1,4 +1,5 @@
-//! Works out what a conversation waits for, and reports it to the owner. Start at `show_wait`, which ends each step.
+//! Works out what a conversation is waiting for, and reports it to the host application. Start at
+//! `show_wait`, which runs at the end of each step.
 
 use conclave_crypto::AgentId;
 
@@ -8,7 +9,7 @@ use crate::engine::io::{Effect, RecoveryPhase, RecoveryState, Stall, StepBuilder
 use crate::engine::protocol::stall::Wait;
 
 impl Conversation {
-    /// Reports changes in the stall and in the recovery state.
+    /// Reports any change in what the conversation is stalled on, and in the progress of its recovery.
     pub(crate) fn show_wait(&mut self, shared: &Shared, builder: &mut StepBuilder<'_>) {
         let id = self.id();
         self.reported
@@ -18,7 +19,7 @@ impl Conversation {
         self.reported.show_stall(stall, id, builder);
     }
 
-    /// Reports the conversation's status.
+    /// Reports whether the conversation is recovering.
     pub(crate) fn show_status(&self, builder: &mut StepBuilder<'_>) {
         builder.effect(Effect::ConversationState {
             conversation_id: self.id(),
@@ -26,7 +27,8 @@ impl Conversation {
         });
     }
 
-    /// The messages and members that the conversation waits for now, or `None` if it is idle.
+    /// Returns which messages the conversation is currently waiting for and from which members, or `None` if
+    /// it is idle.
     pub(crate) fn stall(&self, shared: &Shared) -> Option<Stall> {
         let behind_another = self.intents.awaited_author().is_some()
             || self.voting.locked().is_some_and(|progress| {
@@ -48,7 +50,7 @@ impl Conversation {
             (None, Some(progress)) if self.chain.is_empty() && progress.action_complete(&self.membership) => {
                 (WaitingFor::Signatures, self.topic.unconfirmed.clone())
             }
-            // No quorum can do without the author, so the other members' signatures would change nothing.
+            // Every quorum must include the author, so the other members' signatures would change nothing.
             (None, Some(progress)) if !progress.signatures().contains(progress.record().author()) => {
                 (WaitingFor::Signatures, vec![*progress.record().author()])
             }
@@ -67,7 +69,8 @@ impl Conversation {
         })
     }
 
-    /// Handles the stall timer. The stall is reported at the end of the step.
+    /// Handles the stall timer, marking the current wait as a stall. The stall is reported at the end of the
+    /// step.
     pub(crate) fn wait_lasts(&mut self) {
         self.reported.on_timer();
     }
@@ -89,7 +92,7 @@ impl Conversation {
         }
     }
 
-    /// Returns the state of the current run, or `None` if the conversation is not recovering.
+    /// Returns the state of the current recovery run, or `None` if the conversation is not recovering.
     pub(crate) fn recovery_state(&self, shared: &Shared) -> Option<RecoveryState> {
         let run = self.recovery.run()?;
         let (phase, heard, needed, missing) = match run.answers_needed() {
@@ -119,7 +122,8 @@ impl Conversation {
         })
     }
 
-    /// The votes to re-anchor to the current instance, once the local agent has voted.
+    /// Returns the votes to re-anchor to the current Router instance, or `None` until the local agent has
+    /// voted.
     fn reanchor_votes(&self, shared: &Shared) -> Option<&SignerMap> {
         self.candidates.votes(shared.instance?)
     }

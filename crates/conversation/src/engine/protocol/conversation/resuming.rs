@@ -1,4 +1,5 @@
-//! Resumes a conversation after a restart, and keeps a program that sleeps from repeating itself. Start at `open`.
+//! Resumes a conversation after a restart, and keeps a sleeping agent (one that starts afresh for each piece
+//! of work) from resending its messages at every start. Start at `open`.
 
 use super::{Conversation, Shared};
 use crate::engine::io::{RecoveryReason, StepBuilder, TimerId};
@@ -6,10 +7,13 @@ use crate::engine::protocol::recovery::{Resume, Work};
 use crate::engine::protocol::resend_state::{LockProgress, Resumption};
 
 impl Conversation {
-    /// Like [`wake`](Self::wake), when neither a member nor the host has written. Returns whether a program that sleeps has
-    /// sent its one catch-up request for this Router instance. `has_asked` says whether it did so before.
+    /// Wakes the conversation like [`wake`](Self::wake), but without a message from a member or the host to
+    /// prompt it.
     ///
-    /// Such a program leaves a finished conversation dormant. The recovery of any other waits for a member or the host.
+    /// A sleeping agent that needs to recover sends only one catch-up request per Router instance.
+    /// `has_asked` indicates whether it has already done so, and the return value whether this call sent the
+    /// request. Such an agent leaves a conversation dormant if it has no unfinished work. Otherwise it parks
+    /// the recovery until a member or the host becomes active.
     pub(crate) fn open(
         &mut self,
         has_asked: bool,
@@ -21,7 +25,7 @@ impl Conversation {
             self.wake(shared, builder);
             return false;
         }
-        // The request may be among these, and a new run discards them.
+        // The earlier catch-up request may be among the unsent messages, which a new run discards.
         let has_unsent = shared.outbox.pending(&self.id()) > 0;
         let mut asks = false;
         if self.is_locked() || !self.intents.is_empty() || has_unsent {
@@ -47,11 +51,12 @@ impl Conversation {
         asks
     }
 
-    /// Goes on where a restart interrupted the conversation.
+    /// Resumes the work that a restart interrupted.
     pub(super) fn resume(&mut self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let found = self.lock_progress();
         let sleeps = shared.local.sleeps();
-        // A lock is stored with the signature's envelope, which stays in the outbox until it is on the topic.
+        // A sleeping agent need not resend its signature: the envelope was stored with the lock, and stays in
+        // the outbox until it reaches the topic.
         if sleeps && found.is_some() {
             self.send_owed(resume, shared, builder);
             self.evaluate(shared, builder);
@@ -66,8 +71,8 @@ impl Conversation {
         }
     }
 
-    /// Resumes suppressed resends, because another member is online or is being woken. A running recovery does that when it
-    /// ends.
+    /// Resumes suppressed resends, because another member is online or is being woken. Does nothing during a
+    /// recovery, which resumes them when it ends.
     pub(super) fn resume_resends(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if !self.is_recovered() {
             return;
@@ -82,14 +87,16 @@ impl Conversation {
         }
     }
 
-    /// Sends again what the members may lack, because the host wakes them.
+    /// Resends whatever the members may be missing, because the host is waking them with a nudge (an empty
+    /// envelope that wakes sleeping agents).
     pub(crate) fn on_nudge(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.wake(shared, builder);
         self.rearm(shared, builder);
         self.resume_resends(shared, builder);
     }
 
-    /// Proposes after the host's new post was bound. If a restart has withheld the open proposal, sends one copy of it.
+    /// Proposes the oldest unfinished post after the host has added a new one. If the open proposal has been
+    /// withheld since a restart, sends one copy of it.
     pub(crate) fn on_posted(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         self.try_proposing(shared, builder);
         if self.is_recovered() && self.authoring.is_open() && self.resend_state.on_post() {

@@ -1,4 +1,4 @@
-//! Stores the local agent's posts for the callers that send them. Start at `bind`.
+//! Handles send requests by storing the local agent's posts. Start at `bind`.
 
 use super::{Conversation, Shared};
 use crate::engine::io::limits::PENDING_OUTBOUND_MAX;
@@ -9,7 +9,8 @@ use crate::store::transition::BindPostIntent;
 use crate::values::{PostId, PostIntent};
 
 impl Conversation {
-    /// Stores a post's intent and key in one row, and with it the conversation if that `is_new`. Proposes nothing yet.
+    /// Stores a post's intent and send key in one row, along with the conversation itself if `is_new` is set.
+    /// Does not propose the post yet.
     pub(crate) fn bind(
         &mut self,
         intent: PostIntent,
@@ -45,7 +46,8 @@ impl Conversation {
         Ok(())
     }
 
-    /// Attaches a repeated send to the post with the same id. Returns false if there is none.
+    /// Attaches a repeated send request to the existing post with the same id. Returns `false` if there is no
+    /// such post.
     pub(crate) fn join(
         &mut self,
         asked: &PostIntent,
@@ -57,19 +59,21 @@ impl Conversation {
             .join(asked, has_key, request_id, &self.chain, builder)
     }
 
-    /// Answers every waiting send with `DeliveryPending`. The posts continue.
+    /// Ends every waiting send request with `DeliveryPending`. The posts themselves still proceed towards
+    /// certification.
     pub(crate) fn stop_waiting(&mut self, builder: &mut StepBuilder<'_>) {
         self.intents.stop_waiting(builder);
     }
 
-    /// Whether the members can use a notice that is queued now. They store a conversation with its GENESIS, so that must
-    /// be ahead of the notice.
+    /// Returns whether the members could use a post notice queued now. They only store a conversation on
+    /// receiving its GENESIS, so the GENESIS must precede the notice.
     pub(crate) fn can_announce(&self) -> bool {
         let has_genesis = self.has_begun() || self.is_locked() || self.authoring.is_open();
         has_genesis && self.dormancy.is_awake() && self.is_recovered()
     }
 
-    /// Queues the notice of an unfinished local post.
+    /// Queues the post notice for an unfinished local post, so that members can read it before it is
+    /// certified.
     pub(crate) fn announce(&self, post_id: PostId, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         match self.unfinished_post(post_id) {
             Some(post) => shared.enqueue_notice(&self.membership, post, builder),

@@ -1,4 +1,5 @@
-//! State shared by all conversations of an engine: the local agent, the Router instance, counters and the outbox.
+//! State shared by all conversations of an engine: the local agent, the Router instance, counters and the
+//! outbox.
 
 use std::collections::VecDeque;
 
@@ -18,7 +19,8 @@ use crate::store::rows::StoredBucket;
 use crate::store::transition::{AttachObligation, Enqueue};
 use crate::values::{ConversationId, EvidenceStatement, Plaintext, PostIntent, RecordHash};
 
-/// The next number of each sequence of the store, counted here because the engine is the store's only writer.
+/// The next value of each of the store's sequence numbers. They are tracked in memory, because the engine is
+/// the store's only writer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Numbers {
     pub(crate) intent: u64,
@@ -26,22 +28,24 @@ pub(crate) struct Numbers {
     pub(crate) obligation: u64,
 }
 
-/// The state that a conversation needs besides its own.
+/// The engine-wide state that all conversations share.
 pub(crate) struct Shared {
     pub(super) local: Local,
     pub(super) local_id: AgentId,
-    /// None until the transport has reached the Router.
+    /// The current Router instance, or `None` until the transport has reached the Router.
     pub(super) instance: Option<RouterInstanceId>,
     pub(super) numbers: Numbers,
     pub(super) memory: EvidenceMemory,
     pub(super) outbox: Outbox,
     pub(super) deliveries: Deliveries,
     pub(super) answer_budget: AnswerBudget,
-    /// See [`take_recovered`](Self::take_recovered).
+    /// The conversations whose recovery has ended. Drained by [`take_recovered`](Self::take_recovered).
     pub(super) recovered: Vec<ConversationId>,
-    /// See [`take_advanced`](Self::take_advanced).
+    /// The conversations that have signed or certified a post, or adopted a re-anchor. Drained by
+    /// [`take_advanced`](Self::take_advanced).
     pub(super) advanced: Vec<ConversationId>,
-    /// See [`take_fact`](Self::take_fact).
+    /// The events that the engine's other components have yet to process. Drained by
+    /// [`take_fact`](Self::take_fact).
     facts: VecDeque<(ConversationId, Fact)>,
     /// Why the engine stopped. Never changes once set.
     fatal: Option<Fatal>,
@@ -85,22 +89,22 @@ impl Shared {
         }
     }
 
-    /// The keys, versions and cache with which stored rows are verified.
+    /// Returns the keys, accepted versions and cache used to verify stored rows.
     pub(crate) fn trust(&mut self) -> Trust<'_> {
         Trust::new(&self.local, &mut self.memory)
     }
 
-    /// The number of statements that are cached as verified.
+    /// Returns the number of signed statements in the verification cache.
     pub(crate) fn remembered(&self) -> usize {
         self.memory.len()
     }
 
-    /// The Router instance that the transport reported last.
+    /// Returns the Router instance that the transport last reported.
     pub(crate) fn instance(&self) -> Option<RouterInstanceId> {
         self.instance
     }
 
-    /// Notes the Router's instance, and returns the one before.
+    /// Records the current Router instance, and returns the previous one.
     pub(crate) fn connect(&mut self, instance: RouterInstanceId) -> Option<RouterInstanceId> {
         self.instance.replace(instance)
     }
@@ -121,12 +125,14 @@ impl Shared {
         &mut self.deliveries
     }
 
-    /// Appends the levels of the buckets that limit catch-up answers.
+    /// Appends the levels of the buckets that limit catch-up responses to `buckets`, so that they can be
+    /// persisted.
     pub(crate) fn list_buckets(&mut self, buckets: &mut Vec<StoredBucket>, now_ms: u64) {
         self.answer_budget.list(buckets, now_ms);
     }
 
-    /// Restores a level that was counted at `counted_ms`, if it is for catch-up answers.
+    /// Restores a persisted bucket level that was measured at `counted_ms`, if the bucket limits catch-up
+    /// responses.
     pub(crate) fn restore_bucket(&mut self, bucket: &StoredBucket, counted_ms: u64) {
         self.answer_budget.restore(bucket, counted_ms);
     }
@@ -136,27 +142,29 @@ impl Shared {
         std::mem::take(&mut self.recovered)
     }
 
-    /// Returns the conversations that signed or certified a post, or adopted a re-anchor, since the last call.
+    /// Returns the conversations that signed or certified a post, or adopted a re-anchor, since the last
+    /// call.
     pub(crate) fn take_advanced(&mut self) -> Vec<ConversationId> {
         std::mem::take(&mut self.advanced)
     }
 
-    /// Notes something that the other parts must learn in this step.
+    /// Queues an event for the engine's other components to process in this step.
     pub(super) fn tell(&mut self, membership: &Membership, fact: Fact) {
         self.facts.push_back((*membership.conversation_id(), fact));
     }
 
-    /// Returns the oldest fact that was not taken yet.
+    /// Removes and returns the oldest queued event.
     pub(crate) fn take_fact(&mut self) -> Option<(ConversationId, Fact)> {
         self.facts.pop_front()
     }
 
-    /// Why the engine stopped, if it did.
+    /// Returns the reason why the engine stopped, or `None` if it is still running.
     pub(crate) fn fatal(&self) -> Option<&Fatal> {
         self.fatal.as_ref()
     }
 
-    /// Seals a plaintext to all members, stores the message and appends it to the outbox.
+    /// Encrypts a plaintext to all members and signs it, then stores the message and appends it to the
+    /// outbox.
     pub(super) fn enqueue(
         &mut self,
         membership: &Membership,
@@ -167,7 +175,8 @@ impl Shared {
         self.seal_and_enqueue(membership, plaintext, Purpose::Ordinary, epoch, None, builder);
     }
 
-    /// Like [`enqueue`](Self::enqueue), for the copy of a staged record. Attaches the message to that record's obligation.
+    /// Queues the copy of a staged record, like [`enqueue`](Self::enqueue), and attaches the message to the
+    /// stored obligation to send that copy.
     pub(super) fn enqueue_copy(
         &mut self,
         membership: &Membership,
@@ -187,7 +196,7 @@ impl Shared {
         );
     }
 
-    /// Like [`enqueue`](Self::enqueue), for a GENESIS proposal, which is published together with invitations.
+    /// Queues a GENESIS proposal, like [`enqueue`](Self::enqueue), to be published together with invitations.
     pub(super) fn enqueue_genesis(
         &mut self,
         membership: &Membership,
@@ -198,7 +207,7 @@ impl Shared {
         self.seal_and_enqueue(membership, plaintext, Purpose::Genesis, epoch, None, builder);
     }
 
-    /// Like [`enqueue`](Self::enqueue), for the notice of a local post.
+    /// Queues the post notice for a local post, like [`enqueue`](Self::enqueue).
     pub(super) fn enqueue_notice(
         &mut self,
         membership: &Membership,
@@ -209,7 +218,8 @@ impl Shared {
         self.seal_and_enqueue(membership, notice, Purpose::Notice, Epoch::NONE, None, builder);
     }
 
-    /// Like [`enqueue`](Self::enqueue), for an answer to a member's catch-up request. Charges the asker's budget.
+    /// Queues a response to a member's catch-up request, like [`enqueue`](Self::enqueue), and charges it to
+    /// the requester's budget.
     pub(super) fn enqueue_answer(
         &mut self,
         membership: &Membership,
@@ -222,7 +232,8 @@ impl Shared {
         self.answer_budget.charge(asker, bytes as u64, builder.now_ms);
     }
 
-    /// Returns the most bytes that the message adds to a publish.
+    /// Encrypts, signs, stores and queues a message. Returns an upper bound on the bytes that it adds to a
+    /// publish.
     fn seal_and_enqueue(
         &mut self,
         membership: &Membership,
@@ -248,7 +259,8 @@ impl Shared {
         );
         let (message, seal) = match sealed {
             Ok(sealed) => sealed,
-            // Unexpected: all members' keys were checked when the conversation began, and every packet fits.
+            // This should not happen: every member's key was checked when the conversation was created, and
+            // every packet is within the size limit.
             Err(error) => {
                 self.fail_own_value(error);
                 return 0;
@@ -279,19 +291,20 @@ impl Shared {
     pub(super) fn sign(&mut self, statement: EvidenceStatement) -> Option<VerifiedEvidence> {
         let signed = VerifiedEvidence::sign(statement, &self.local.card, &self.local.key);
         match &signed {
-            // The statement comes back in its echo and in other members' certificates.
+            // Cache the statement as verified, because it will come back in its echo and in other members'
+            // certificates.
             Some(evidence) => self.memory.add(evidence),
             None => self.fail_own_value("a statement could not be signed"),
         }
         signed
     }
 
-    /// Stops the engine because a value that it made or stored itself is invalid.
+    /// Stops the engine because a value that it created or stored itself is invalid.
     pub(super) fn fail_own_value(&mut self, problem: impl ToString) {
         self.fail(Fatal::OwnValue(problem.to_string()));
     }
 
-    /// Stops the engine permanently. Keeps the first reason.
+    /// Stops the engine permanently. If it has already stopped, the original reason is kept.
     pub(crate) fn fail(&mut self, reason: Fatal) {
         self.fatal.get_or_insert(reason);
     }

@@ -1,7 +1,8 @@
-//! Signs the action that gets the lock, and takes the members' signatures and votes. Start at `on_proposal`.
+//! Locks and signs actions, and collects the members' signatures and votes. Start at `on_proposal`.
 //!
-//! Each handler either changes nothing and returns the reason, or adds all its transitions to one step. So the lock,
-//! the signature and the envelope become durable together, before anything is sent.
+//! Each handler either changes nothing and returns the reason for ignoring the message, or adds all its
+//! transitions to one step. The lock, the signature and its envelope therefore become durable together,
+//! before anything is sent.
 
 use conclave_crypto::{AgentId, EncodedSignedMessage};
 
@@ -39,7 +40,7 @@ impl Conversation {
         Ok(())
     }
 
-    /// Signs the action whose lock is in the step being built.
+    /// Signs the action that has just been locked in the current step.
     pub(super) fn sign_locked(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let Some(locked) = self.voting.locked() else {
             return;
@@ -56,7 +57,8 @@ impl Conversation {
         self.evaluate(shared, builder);
     }
 
-    /// Signs a statement about the locked action. Counts it, stores it and queues it for sending.
+    /// Signs a statement (an action signature or a durability vote) about the locked action, then counts it,
+    /// stores it and queues it for sending.
     pub(super) fn sign(
         &mut self,
         statement: EvidenceStatement,
@@ -130,7 +132,8 @@ impl Conversation {
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
         self.require_open(&value, &shared.local_id)?;
-        // Every member sends a copy. Skip verification if the record is staged and the copy has no new signer.
+        // Every member sends a copy. Skip verification if the record is staged and the copy has no new
+        // signer.
         let brings_nothing = |staged: &ActionProgress| {
             let mut signatures = value.action_certificate.signatures.iter();
             *staged.record().hash() == value.record_hash
@@ -148,7 +151,7 @@ impl Conversation {
         Ok(())
     }
 
-    /// Gives the lock to an action whose certificate is complete, if `voting` allows it.
+    /// Locks an action whose certificate is complete, if `voting` allows it.
     pub(super) fn lock_certified(
         &mut self,
         record: &VerifiedRecordCore,
@@ -159,7 +162,7 @@ impl Conversation {
             .on_certificate(record, signatures, &self.chain, &self.membership, builder)
     }
 
-    /// Checks that a record is new and extends the head, before its certificate is verified.
+    /// Checks that a record is new and extends the head. Call this before verifying its certificate.
     pub(super) fn require_open(&self, value: &ActionCertifiedRecord, local: &AgentId) -> Result<(), Ignored> {
         if self.chain.contains(&value.record_hash) {
             return Err(Ignored::Duplicate);
@@ -173,7 +176,8 @@ impl Conversation {
         self.require_new_post(core.post_intent(), local)
     }
 
-    /// Rejects a post id that is already certified, and a post in the local agent's name without a stored intent.
+    /// Rejects a post whose id is already certified, or that claims to be from the local agent but matches no
+    /// stored intent.
     pub(super) fn require_new_post(&self, intent: &PostIntent, local: &AgentId) -> Result<(), Ignored> {
         if self.chain.post(intent.author_agent_id, intent.post_id).is_some() {
             return Err(Ignored::PostExists);

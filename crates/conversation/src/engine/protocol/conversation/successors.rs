@@ -1,8 +1,9 @@
 //! Handles staged successors during recovery: records that extend the head and are staged but not certified.
 //!
-//! A member with a staged successor sends it instead of answering "incomplete", and never votes to re-anchor at that
-//! head. A re-anchoring member stages another member's successor only once it has the record and votes from more than
-//! `n - q(n)` others. Until then it buffers only one record and each member's latest vote, which limits memory use.
+//! A member with a staged successor sends it instead of responding "incomplete", and never votes to re-anchor
+//! at that head. A re-anchoring member stages another member's successor only once it has both the record and
+//! votes from more than `n - q(n)` other members, where `q(n)` is the quorum of `n` members. Until then it
+//! buffers only one record and each member's latest vote, which bounds memory use.
 
 use conclave_crypto::AgentId;
 
@@ -15,7 +16,8 @@ use crate::values::{ActionCertifiedRecord, DirectPacket, RecordHash};
 use crate::verification::VerifiedActionCertifiedRecord;
 
 impl Conversation {
-    /// Sends the staged successor, if there is one, and then the local vote for it.
+    /// Sends the staged successor (the staged but uncertified record after the head), if there is one,
+    /// followed by the local vote for it.
     pub(super) fn show_successor(
         &self,
         requester: Option<AgentId>,
@@ -109,7 +111,8 @@ impl Conversation {
             if conversation_id == self.id() && membership_hash == *self.membership.hash())
     }
 
-    /// Stages the buffered record once enough others have voted for it. Tries once per position.
+    /// Stages the buffered successor of the head once enough other members have voted for it. This is
+    /// attempted only once per position.
     fn convert(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         let needed = conversion_votes(self.membership.len());
         let buffer = self.recovery.buffer_mut();
@@ -119,7 +122,8 @@ impl Conversation {
         let Ok(()) = self.lock_certified(record.record(), record.signatures(), builder) else {
             return;
         };
-        // Votes count only for a staged record, so the first evaluation stages it, and the second may certify it.
+        // Votes count only for a staged record, so the first evaluation stages it, and the second may certify
+        // it.
         self.evaluate(shared, builder);
         if let Some(locked) = self.voting.locked_mut() {
             for vote in &votes {

@@ -1,6 +1,6 @@
 //! Decides when a record is staged, and when it is certified ("Action validity and storage durability" in the
-//! conversation specification). Start at [`ActionProgress::due`]. `conversation/certifying.rs` acts on its answer, and
-//! `tests/engine/certification.rs` tests the rule.
+//! conversation specification). Start at [`ActionProgress::due`]. `conversation/certifying.rs` acts on its
+//! answer, and `tests/engine/certification.rs` tests the rule.
 //!
 //! ```text
 //!     Signing ── enough signatures ──▶ Staged ── a quorum of votes ──▶ Certified
@@ -26,9 +26,9 @@ pub(super) use self::rows::{evidence_row, staged_row_of_text, subject_id};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// The action collects signatures. No vote counts yet.
+    /// The action is collecting signatures. Votes do not count yet.
     Signing,
-    /// The record is stored durably, and collects votes.
+    /// The record is stored durably and is collecting votes.
     Staged,
     /// The record has this index in the chain. Late signatures and votes are still stored.
     Certified { ordinal: u64 },
@@ -45,7 +45,7 @@ pub(crate) enum Due {
     Certify,
 }
 
-/// The way of one action from its lock to a certified record.
+/// Tracks one action's progress from being locked to becoming a certified record.
 #[derive(Clone, Debug)]
 pub(crate) struct ActionProgress {
     /// The record core that contains the action.
@@ -54,19 +54,19 @@ pub(crate) struct ActionProgress {
     signatures: SignerMap,
     /// The durability votes for the record.
     votes: SignerMap,
-    /// The length of the post's encoded content.
+    /// The length of the post's encoded content, in bytes.
     content_bytes: usize,
 }
 
 impl ActionProgress {
-    /// Starts with no signatures or votes.
+    /// Starts tracking an action with no signatures or votes.
     pub(crate) fn new(record: VerifiedRecordCore) -> Self {
         let signatures = SignerMap::new(record.action_subject());
         let votes = SignerMap::new(record.durability_subject());
         ActionProgress::of_certificates(record, signatures, votes)
     }
 
-    /// Starts with the signatures and votes of a stored record.
+    /// Starts tracking an action with the signatures and votes of a stored record.
     pub(crate) fn of_certificates(
         record: VerifiedRecordCore,
         signatures: SignerMap,
@@ -81,7 +81,8 @@ impl ActionProgress {
         }
     }
 
-    /// Decides the next step. `may_stage` says whether the local agent may vote for a record now.
+    /// Decides whether the action is ready to be staged or certified. `may_stage` indicates whether the local
+    /// agent may currently vote for a record.
     pub(crate) fn due(&self, may_stage: bool, membership: &Membership) -> Due {
         match self.phase {
             Phase::Signing if may_stage && self.action_complete(membership) => Due::Stage,
@@ -96,7 +97,7 @@ impl ActionProgress {
         }
     }
 
-    /// Counts a member's signature or vote. Returns the stage to report.
+    /// Counts a member's signature or vote. Returns the progress stage to report for the post.
     pub(crate) fn add(&mut self, evidence: VerifiedEvidence) -> Result<Stage, Ignored> {
         let by = *evidence.signer();
         let (signers, stage) = match evidence.subject() {
@@ -107,7 +108,8 @@ impl ActionProgress {
         add_signer(signers, evidence).map(|()| stage)
     }
 
-    /// Counts, stores and reports a signature or vote before the record is certified. Returns whether it was new.
+    /// Counts, stores and reports a signature or vote for a record that is not yet certified. Returns whether
+    /// it was new.
     pub(crate) fn add_and_store(
         &mut self,
         evidence: &VerifiedEvidence,
@@ -121,7 +123,8 @@ impl ActionProgress {
         true
     }
 
-    /// Counts the votes of a record that arrived with both certificates. Votes that are known already stay.
+    /// Counts the votes of a record that arrived with both certificates. A vote that is already known is not
+    /// replaced.
     pub(crate) fn add_certificate(&mut self, votes: Vec<VerifiedEvidence>) {
         for vote in votes {
             #[expect(clippy::let_underscore_must_use, reason = "a known vote stays")]
@@ -129,17 +132,18 @@ impl ActionProgress {
         }
     }
 
-    /// Takes signatures that are stored already, or in one transition with the lock.
+    /// Replaces the action's signatures. They must already be stored, or be stored in the same transition as
+    /// the lock.
     pub(crate) fn set_signatures(&mut self, signatures: SignerMap) {
         self.signatures = signatures;
     }
 
-    /// Notes that the record is stored. From now on votes count.
+    /// Marks the record as staged, so that votes count from now on.
     pub(crate) fn on_staged(&mut self) {
         self.phase = Phase::Staged;
     }
 
-    /// Notes at startup that the record is stored, with these votes.
+    /// Marks the record as staged at startup, with the votes loaded from the store.
     pub(crate) fn restore_staged(&mut self, votes: SignerMap) {
         (self.phase, self.votes) = (Phase::Staged, votes);
     }
@@ -156,12 +160,12 @@ impl ActionProgress {
         &self.votes
     }
 
-    /// Whether the record is stored durably. A certified record is, too.
+    /// Returns whether the record is stored durably, which includes certified records.
     pub(crate) fn is_staged(&self) -> bool {
         self.phase != Phase::Signing
     }
 
-    /// The record's index in the chain, once it is certified.
+    /// Returns the record's index in the chain, or `None` until it is certified.
     pub(crate) fn ordinal(&self) -> Option<u64> {
         match self.phase {
             Phase::Certified { ordinal } => Some(ordinal),
@@ -169,7 +173,7 @@ impl ActionProgress {
         }
     }
 
-    /// Whether a statement names this action or its record.
+    /// Returns whether a statement's `subject` refers to this action or its record.
     pub(crate) fn is_named_by(&self, subject: &Subject) -> bool {
         match subject {
             Subject::Action(action_hash) => action_hash == self.record.action_hash(),
@@ -178,13 +182,13 @@ impl ActionProgress {
         }
     }
 
-    /// Whether the action's signatures complete its certificate.
+    /// Returns whether the action has enough signatures for its certificate.
     pub(crate) fn action_complete(&self, membership: &Membership) -> bool {
         self.signatures
             .satisfies(&self.record.action_rule(), membership.len())
     }
 
-    /// The record with its action certificate, once complete.
+    /// Returns the record with its action certificate, or `None` until there are enough signatures.
     pub(crate) fn action_certified(
         &self,
         anchor: &VerifiedRouterAnchor,
@@ -198,7 +202,7 @@ impl ActionProgress {
         )
     }
 
-    /// The record with both certificates, once complete.
+    /// Returns the record with both certificates, or `None` until there are enough signatures and votes.
     pub(crate) fn certified(
         &self,
         anchor: &VerifiedRouterAnchor,
@@ -208,7 +212,7 @@ impl ActionProgress {
         VerifiedCertifiedRecord::assemble(action_certified, self.votes.clone(), membership)
     }
 
-    /// Estimates the bytes of the record before it is packed.
+    /// Estimates the size of the record without having to pack it.
     pub(crate) fn record_bytes(&self, members: usize) -> RecordBytes {
         RecordBytes::of(self.content_bytes, members)
     }
@@ -232,7 +236,7 @@ impl ActionProgress {
             .collect()
     }
 
-    /// Stores a signature or vote before the record is certified.
+    /// Stores a signature or vote for a record that is not yet certified.
     pub(crate) fn store(&self, evidence: &VerifiedEvidence, builder: &mut StepBuilder<'_>) {
         let core = self.record.core();
         if let Some(evidence) = evidence_row(*core.conversation_id(), evidence) {
@@ -252,7 +256,8 @@ impl ActionProgress {
     }
 }
 
-/// Adds a statement whose signer is new. Rejects a vote that names another conversation or membership.
+/// Adds a signed statement to `signers`. Fails if its signer is already present, or if it is a vote for a
+/// different conversation or membership.
 pub(super) fn add_signer(signers: &mut SignerMap, evidence: VerifiedEvidence) -> Result<(), Ignored> {
     match signers.merge(evidence)? {
         Merge::Added => Ok(()),

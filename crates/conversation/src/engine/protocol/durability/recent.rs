@@ -4,12 +4,13 @@ use super::{ActionProgress, Phase};
 use crate::certificates::Subject;
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 
-/// The most recently certified actions, the head last.
+/// The most recently certified actions, oldest first, ending with the head.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Recent(Vec<ActionProgress>);
 
 impl Recent {
-    /// Takes the new head, which is certified at `ordinal`. Returns the oldest action if there is no room for it.
+    /// Appends the new head, which was certified at `ordinal`. If the list is full, evicts and returns the
+    /// oldest action.
     pub(crate) fn push(&mut self, mut head: ActionProgress, ordinal: u64) -> Option<ActionProgress> {
         head.phase = Phase::Certified { ordinal };
         let oldest = (self.0.len() >= RETAINED_ACTIONS_MAX).then(|| self.0.remove(0));
@@ -25,7 +26,7 @@ impl Recent {
         &self.0
     }
 
-    /// The action that a statement is about.
+    /// Returns the recent action that a statement's `subject` refers to, if any.
     pub(crate) fn named_by(&mut self, subject: &Subject) -> Option<&mut ActionProgress> {
         self.0.iter_mut().find(|action| action.is_named_by(subject))
     }

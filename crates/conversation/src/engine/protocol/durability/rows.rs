@@ -1,4 +1,4 @@
-//! Builds the store rows of an action that is not certified yet, and of the statements about it.
+//! Builds the store rows for an uncertified action and for the signed statements about it.
 
 use crate::certificates::{Subject, VerifiedEvidence};
 use crate::engine::io::text::{canonical, message_text};
@@ -25,7 +25,7 @@ pub(crate) fn staged_row_of_text(
     }
 }
 
-/// The row that locks a record's action at its predecessor.
+/// Builds the row that locks a record's action at the position after its predecessor.
 pub(super) fn lock_row(record: &VerifiedRecordCore) -> ProposalLockRow {
     let previous = record.core().previous_record_hash().copied();
     ProposalLockRow {
@@ -37,7 +37,7 @@ pub(super) fn lock_row(record: &VerifiedRecordCore) -> ProposalLockRow {
     }
 }
 
-/// The row of a statement. None for a catch-up attestation, which is never stored.
+/// Builds the row for a signed statement. Returns `None` for a catch-up attestation, which is never stored.
 pub(crate) fn evidence_row(
     conversation_id: ConversationId,
     evidence: &VerifiedEvidence,
@@ -52,7 +52,7 @@ pub(crate) fn evidence_row(
     })
 }
 
-/// The hash under which statements about `subject` are stored, if they are stored.
+/// Returns the hash under which statements about `subject` are stored, or `None` if they are never stored.
 pub(crate) fn subject_id(subject: Subject) -> Option<SubjectId> {
     match subject {
         Subject::Action(hash) => Some(hash.into()),

@@ -1,4 +1,5 @@
-//! Buffers the members' messages that a recovering conversation cannot use yet: at most one of each kind for each member.
+//! Buffers the members' messages that a recovering conversation cannot use yet, keeping at most one of each
+//! kind per member.
 
 use conclave_crypto::AgentId;
 use litemap::LiteMap;
@@ -8,23 +9,24 @@ use crate::engine::io::{Ignored, take};
 use crate::values::ActionProposal;
 use crate::verification::VerifiedActionCertifiedRecord;
 
-/// The successor of the head, and the durability votes that arrived at this position.
+/// A buffered record that extends the head, and the durability votes received at this position.
 #[derive(Clone, Debug, Default)]
 struct Successor {
     record: Option<VerifiedActionCertifiedRecord>,
     votes: LiteMap<AgentId, VerifiedEvidence>,
-    /// Locking the record was already tried, and is not tried again at this position.
+    /// Whether locking the record has already been attempted. It is attempted only once per position.
     is_tried: bool,
 }
 
-/// The messages that one run keeps for later.
+/// The messages that a recovery run has received but cannot use yet.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MessageBuffer {
     successor: Successor,
-    /// The latest re-anchor vote of each other member that cannot be counted yet.
+    /// Each other member's latest re-anchor vote that cannot be counted yet.
     reanchor_votes: LiteMap<AgentId, VerifiedEvidence>,
-    /// Each member's latest proposal, with its arrival number. These are processed when the run ends, so that a member
-    /// that recovers late locks the same proposal as the others, not its own post at that head.
+    /// Each member's latest proposal, with its arrival number. Proposals are processed when the run ends, so
+    /// that a member that recovers late locks the same proposal as the others rather than its own post at
+    /// that head.
     proposals: LiteMap<AgentId, (u64, ActionProposal)>,
     next_arrival: u64,
 }
@@ -36,7 +38,7 @@ impl MessageBuffer {
         successor + self.reanchor_votes.len() + self.proposals.len()
     }
 
-    /// Keeps the first successor at this position.
+    /// Buffers a record that extends the head, unless one is already buffered at this position.
     pub(crate) fn add_successor(&mut self, record: VerifiedActionCertifiedRecord) -> Result<(), Ignored> {
         if self.successor.record.is_some() {
             return Err(Ignored::Duplicate);
@@ -45,7 +47,8 @@ impl MessageBuffer {
         Ok(())
     }
 
-    /// Keeps a member's latest vote. A vote for the buffered successor stays, so a relayed old vote cannot replace it.
+    /// Buffers a member's latest durability vote. A vote for the buffered successor is never replaced, so
+    /// relaying an old vote cannot displace it.
     pub(crate) fn add_successor_vote(&mut self, vote: VerifiedEvidence) -> Result<(), Ignored> {
         let Successor { record, votes, .. } = &mut self.successor;
         let wanted = record
@@ -61,7 +64,8 @@ impl MessageBuffer {
         Ok(())
     }
 
-    /// Returns the successor and its votes as soon as it has `needed` of them, and only once at a position.
+    /// Returns the buffered successor and its votes as soon as it has `needed` votes. Returns `Some` at most
+    /// once per position.
     pub(crate) fn take_voted_successor(
         &mut self,
         needed: usize,
@@ -88,7 +92,7 @@ impl MessageBuffer {
         std::mem::take(&mut self.reanchor_votes)
     }
 
-    /// Keeps a member's latest proposal. A resend keeps the original's place in the order of arrival.
+    /// Buffers a member's latest proposal. A resend keeps the original's place in the arrival order.
     pub(crate) fn add_proposal(&mut self, sender: AgentId, proposal: ActionProposal) {
         if self
             .proposals
@@ -100,7 +104,7 @@ impl MessageBuffer {
         }
     }
 
-    /// Returns the proposals with their senders, in the order of arrival.
+    /// Removes and returns the buffered proposals with their senders, in arrival order.
     pub(crate) fn take_proposals(&mut self) -> impl Iterator<Item = (AgentId, ActionProposal)> + use<> {
         let mut proposals: Vec<_> = std::mem::take(&mut self.proposals).into_iter().collect();
         conclave_crypto::sort::by_key(&mut proposals, |(_, (arrival, _))| *arrival);

@@ -1,7 +1,8 @@
-//! Decides whether the local agent votes for a re-anchor, and which votes of the others count. Start at `on_settled`.
+//! Decides whether the local agent votes for a re-anchor, and which of the other members' votes count. Start
+//! at `on_settled`.
 //!
-//! A *candidate* is a re-anchor that the local agent has staged and voted for. It has at most one for each Router
-//! instance, and all of them leave the current anchor.
+//! A *candidate* is a re-anchor that the local agent has staged and voted for. There is at most one per
+//! Router instance, and all of them replace the current anchor.
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
@@ -14,21 +15,23 @@ use crate::engine::protocol::durability::add_signer;
 use crate::store::rows::ReanchorRow;
 use crate::values::{CompletedReanchor, ReanchorBody};
 
-/// What the conversation must do once catch-up has found no further item.
+/// What the conversation must do once catch-up has found the end of the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub(crate) enum Settlement {
-    /// End the run: the chain is anchored to the current instance.
+    /// End the recovery run, because the chain is anchored to the current Router instance.
     End,
-    /// Begin again under the current instance: there is no record to re-anchor.
+    /// Restart the conversation under the current Router instance, because it has no record to re-anchor.
     RestartEmpty,
-    /// Send the staged successor. It may be certified elsewhere, so the local agent neither restarts nor votes.
+    /// Send the staged successor of the head. It may have been certified elsewhere, so the local agent
+    /// neither restarts the conversation nor votes to re-anchor.
     ShowSuccessor,
-    /// Stage a candidate at the head, and vote for it.
+    /// Stage a re-anchor that selects the head, and vote for it.
     Vote,
-    /// Send the vote for the candidate at the head again.
+    /// Resend the local vote to re-anchor at the head.
     RepeatVote,
-    /// Wait for another member's re-anchor. The head moved past our candidate, and we must not vote twice.
+    /// Wait for another member's re-anchor. The head has moved past the record that our own vote selected,
+    /// and we must not vote twice.
     Wait,
 }
 
@@ -36,13 +39,14 @@ pub(crate) enum Settlement {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub(crate) enum VoteUse {
-    /// Count it for the local candidate.
+    /// Count the vote towards the re-anchor that the local agent voted for.
     Count,
-    /// Buffer it until the local agent has voted.
+    /// Buffer the vote until the local agent has voted.
     Buffer,
-    /// Buffer it, and ask for the history that the voter has and we lack.
+    /// Buffer the vote, and request the history that the voter has and we are missing.
     BufferAndAsk,
-    /// It is for another instance, at our position. That re-anchor may be complete, so wait for every member's answer.
+    /// Wait for every member's catch-up response. The vote is at our position but for a different Router
+    /// instance, and that re-anchor may have completed.
     WaitForAll,
 }
 
@@ -52,12 +56,14 @@ struct Candidate {
     votes: SignerMap,
 }
 
-/// The local agent's candidates, with their votes.
+/// The re-anchors that the local agent has staged and voted for (its candidates), with the votes collected
+/// for each.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Candidates(Vec<Candidate>);
 
 impl Candidates {
-    /// Decides what follows catch-up. `has_staged` says whether a successor of the head is staged.
+    /// Decides what to do once catch-up has found the end of the history. `has_staged` indicates whether a
+    /// successor of the head is staged.
     pub(crate) fn on_settled(
         &self,
         instance: RouterInstanceId,
@@ -80,7 +86,8 @@ impl Candidates {
         }
     }
 
-    /// Decides the use of another member's vote for `body`, depending on its position.
+    /// Decides what to do with another member's vote for the re-anchor `body`, based on where that re-anchor
+    /// sits in the chain.
     pub(crate) fn on_vote(
         &self,
         body: &ReanchorBody,
@@ -110,12 +117,12 @@ impl Candidates {
         Ok(if counts { VoteUse::Count } else { VoteUse::Buffer })
     }
 
-    /// Adds a candidate that is stored already, or in this step.
+    /// Adds a re-anchor candidate. It must already be stored, or be stored in the current step.
     pub(crate) fn add(&mut self, body: ReanchorBody, votes: SignerMap) {
         self.0.push(Candidate { body, votes });
     }
 
-    /// Counts a vote for the candidate of this instance.
+    /// Counts a vote towards the local candidate for re-anchoring to `instance`.
     pub(crate) fn count(
         &mut self,
         instance: RouterInstanceId,
@@ -128,7 +135,8 @@ impl Candidates {
         add_signer(&mut own.ok_or(Ignored::NoSubject)?.votes, vote)
     }
 
-    /// The candidate at the head with its votes, once a quorum has voted for it.
+    /// Returns the candidate for re-anchoring to `instance` at the head, with its votes, once a quorum has
+    /// voted for it.
     pub(crate) fn complete(
         &self,
         instance: RouterInstanceId,
@@ -145,17 +153,18 @@ impl Candidates {
         self.0.clear();
     }
 
-    /// Whether the local agent voted to leave the current anchor. If so, it stages and votes for no record under it.
+    /// Returns whether the local agent has voted to leave the current anchor. If so, it must not stage or
+    /// vote for any record under that anchor.
     pub(crate) fn is_leaving(&self) -> bool {
         !self.0.is_empty()
     }
 
-    /// The votes to re-anchor to this instance, once the local agent has voted.
+    /// Returns the votes to re-anchor to `instance`, or `None` until the local agent has voted.
     pub(crate) fn votes(&self, instance: RouterInstanceId) -> Option<&SignerMap> {
         self.of(instance).map(|own| &own.votes)
     }
 
-    /// The local vote to re-anchor to this instance, if it selects the head.
+    /// Returns the local vote to re-anchor to `instance`, if that vote selects the head.
     pub(crate) fn own_vote(
         &self,
         instance: RouterInstanceId,
@@ -165,7 +174,8 @@ impl Candidates {
         self.at_head(instance, chain)?.votes.get(local)
     }
 
-    /// The votes of each candidate that selects the head, and is for another instance than `current`.
+    /// Returns the votes of each re-anchor candidate that selects the head but targets a Router instance
+    /// other than `current`.
     pub(crate) fn earlier(
         &self,
         current: Option<RouterInstanceId>,
@@ -177,7 +187,7 @@ impl Candidates {
         self.0.iter().filter(is_earlier).map(|own| &own.votes)
     }
 
-    /// The number of votes for all candidates.
+    /// Returns the total number of votes across all candidates.
     pub(crate) fn vote_count(&self) -> usize {
         self.0.iter().map(|own| own.votes.len()).sum()
     }
@@ -191,7 +201,7 @@ impl Candidates {
     }
 }
 
-/// The row of a candidate, or of a completed re-anchor.
+/// Builds the store row for a re-anchor candidate or, if `completed` is given, for a completed re-anchor.
 pub(crate) fn reanchor_row(body: &ReanchorBody, completed: Option<&CompletedReanchor>) -> ReanchorRow {
     ReanchorRow {
         conversation_id: body.conversation_id,

@@ -1,6 +1,6 @@
-//! Defers the work that a conversation has after the engine opens or the Router's instance changes.
+//! Defers the work that a conversation must do after the engine opens or the Router instance changes.
 //!
-//! That work sends messages. So the conversation stays *dormant* until the engine decides to wake it.
+//! That work sends messages, so the conversation stays *dormant* until the engine decides to wake it.
 
 use std::collections::BTreeSet;
 
@@ -9,48 +9,50 @@ use crate::values::RecordHash;
 /// What a dormant conversation must do when it wakes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Work {
-    /// Send again what a restart may have interrupted.
+    /// Resend any messages that a restart may have interrupted.
     Resume,
-    /// Catch up, and re-anchor if the Router's instance is not the anchor's.
+    /// Catch up, and re-anchor if the conversation is not anchored to the current Router instance.
     Recover,
 }
 
-/// Decides which messages are sent again after a restart.
+/// The state that determines which messages are resent after a restart.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Resume {
     owed: Vec<RecordHash>,
-    /// The plaintexts of the messages that are in the outbox already.
+    /// The plaintexts of the messages that are already in the outbox.
     pending: BTreeSet<Vec<u8>>,
 }
 
 impl Resume {
-    /// The staged records whose action-certified copy has not been queued.
+    /// Returns the staged records whose action-certified copy has not been queued yet.
     pub(crate) fn owed(&self) -> &[RecordHash] {
         &self.owed
     }
 
-    /// Whether a message is in the outbox, so that it must not be queued again.
+    /// Returns whether a message is already in the outbox, and so must not be queued again.
     pub(crate) fn is_pending(&self, plaintext: &[u8]) -> bool {
         self.pending.contains(plaintext)
     }
 
-    /// Notes that the outbox was discarded.
+    /// Forgets which messages were in the outbox, because they have been discarded.
     pub(super) fn forget_pending(&mut self) {
         self.pending.clear();
     }
 }
 
-/// The work that one conversation has deferred.
+/// The resumption or recovery that a dormant conversation has deferred until it wakes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Dormancy {
-    /// `None` while the conversation is awake.
+    /// The work to do on waking, or `None` while the conversation is awake.
     work: Option<Work>,
-    /// Present from the engine's start until the conversation first wakes or recovers.
+    /// What to resend after the restart. Present from engine startup until the conversation first wakes or
+    /// recovers.
     resume: Option<Resume>,
 }
 
 impl Dormancy {
-    /// `owed` are the staged records whose action-certified copy has not been queued.
+    /// Creates the state for a conversation loaded from the store. `owed` lists the staged records whose
+    /// action-certified copy has not been queued yet.
     pub(crate) fn after_restart(owed: Vec<RecordHash>) -> Self {
         let pending = BTreeSet::new();
         Dormancy {
@@ -59,22 +61,22 @@ impl Dormancy {
         }
     }
 
-    /// Notes at startup that a message is still in the outbox.
+    /// Records at startup that a message is still in the outbox.
     pub(crate) fn restore_pending(&mut self, plaintext: Vec<u8>) {
         self.resume.get_or_insert_default().pending.insert(plaintext);
     }
 
-    /// Becomes dormant. Replaces the work that was deferred before.
+    /// Makes the conversation dormant with `work` to do on waking, replacing any work deferred earlier.
     pub(crate) fn defer(&mut self, work: Work) {
         self.work = Some(work);
     }
 
-    /// Returns the work that was deferred, if there is any.
+    /// Marks the conversation as awake, and returns the deferred work, if any.
     pub(crate) fn wake(&mut self) -> Option<Work> {
         self.work.take()
     }
 
-    /// The work that is deferred.
+    /// Returns the deferred work without waking the conversation.
     pub(crate) fn work(&self) -> Option<Work> {
         self.work
     }

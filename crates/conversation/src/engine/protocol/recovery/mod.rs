@@ -1,26 +1,29 @@
-//! Decides when a conversation recovers, and what it does next ("Catch-up and Router restart" in the conversation
-//! specification). Start at [`Recovery`].
+//! Decides when a conversation recovers, and what it does next ("Catch-up and Router restart" in the
+//! conversation specification). Start at [`Recovery`].
 //!
-//! During a recovery run the conversation is fenced: it sends and processes only recovery traffic. It catches up,
-//! re-anchors if the Router instance changed, and then resumes by itself. A run begins when
+//! During a recovery *run* the conversation is *fenced*: it sends and processes only recovery traffic. It
+//! catches up, re-anchors if the Router instance has changed, and then resumes automatically. A run starts
+//! when:
 //!
 //! - the conversation is not anchored to the current Router instance (it re-anchors);
-//! - it is, but the instance changed while the endpoint was connected or since the feed was last read (it catches up);
+//! - it is anchored to the current instance, but the instance changed while the endpoint was connected or
+//!   since the feed was last read (it catches up);
 //! - the specification's Router reports that it has dropped messages after the cursor
 //!   ([`Input::FeedGap`](crate::engine::Input::FeedGap));
-//! - a valid, unknown certified record arrives that does not extend the head. This is how a member finds out that posts
-//!   have expired unread, because the backend keeps the record that precedes the latest proposal.
+//! - a valid, unknown certified record arrives that does not extend the head. This is how a member finds out
+//!   that posts have expired unread, because the backend retains the record that precedes the latest
+//!   proposal.
 //!
-//! A cold start needs no run if the anchor and the cursor both name the current instance: the feed resumes at the
-//! stored cursor, so nothing is missing. That is why a fenced conversation's cursor is stored only when its run ends.
-//! After a crash during a run, the gap is found again.
+//! A cold start needs no run if the anchor and the cursor both refer to the current instance: the feed
+//! resumes at the stored cursor, so nothing is missing. For this reason, a fenced conversation's cursor is
+//! only persisted when its run ends, so that the gap is detected again after a crash during the run.
 //!
 //! | file | decides |
 //! | - | - |
-//! | `run` | when a run asks, asks again, pauses, and has found the end of the history |
+//! | `run` | when a run sends a request, retries, pauses, or has found the end of the history |
 //! | `buffer` | which of the members' messages are buffered until they can be used |
 //! | `candidates` | whether the local agent votes for a re-anchor, and which votes count |
-//! | `dormancy` | what is deferred until the conversation is needed, after a restart or at a new instance |
+//! | `dormancy` | what is deferred until the conversation is needed, after a restart or new instance |
 
 mod buffer;
 mod candidates;
@@ -43,36 +46,38 @@ pub(super) use self::run::{Run, Task};
 enum Phase {
     #[default]
     Recovered,
-    /// The conversation is fenced until this run ends.
+    /// A recovery run is in progress, and normal traffic is suspended until it ends.
     Running(Box<Run>),
 }
 
-/// Whether one conversation is recovering. Without a run, no timer or message causes a [`Task`].
+/// One conversation's recovery state. Unless a run is in progress, timers and messages produce no [`Task`].
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recovery {
     phase: Phase,
-    /// The last record that started a run by revealing missing history.
+    /// The last record that triggered a recovery run by revealing missing history.
     missed: Option<RecordHash>,
-    /// The members whose votes have already started a run of this empty conversation.
+    /// The members whose re-anchor votes have already triggered a recovery run while the conversation had no
+    /// records.
     missed_by: BTreeSet<AgentId>,
 }
 
 impl Recovery {
-    /// Decides whether a valid certified record that does not extend the head starts a run.
+    /// Decides whether a valid certified record that does not extend the head should trigger a recovery run.
     ///
-    /// The same record does not start two runs in a row. Otherwise one record of a fork (which needs more than `f`
-    /// faulty members) would restart recovery forever.
+    /// The same record never triggers two runs in a row. Otherwise a single record from a fork (which
+    /// requires more than `f` faulty members) would restart recovery forever.
     pub(super) fn on_missed(&mut self, record: RecordHash) -> bool {
         self.is_recovered() && self.missed.replace(record) != Some(record)
     }
 
-    /// Decides whether a member's re-anchor vote starts a run of an empty conversation. The vote implies that the voter
-    /// has a record. Each voter starts one run at most.
+    /// Decides whether a member's re-anchor vote should trigger a recovery run in a conversation with no
+    /// records. The vote implies that the voter has a record. Each voter can trigger at most one run.
     pub(super) fn on_vote_while_empty(&mut self, voter: AgentId) -> bool {
         self.missed_by.insert(voter)
     }
 
-    /// Begins a run in place of any other, and inherits that one's messages to resend. Returns whether it re-anchors.
+    /// Starts a recovery run, replacing any current run and inheriting the messages that it was due to
+    /// resend. Returns whether the new run re-anchors.
     pub(super) fn begin(
         &mut self,
         reason: RecoveryReason,
@@ -85,7 +90,8 @@ impl Recovery {
         self.is_reanchoring()
     }
 
-    /// Ends the run, and returns it with all that it kept for this moment.
+    /// Ends the recovery run and returns it, so that the caller can process its buffered messages and
+    /// deferred resends.
     pub(super) fn end(&mut self) -> Option<Box<Run>> {
         match std::mem::take(&mut self.phase) {
             Phase::Recovered => None,
@@ -93,13 +99,14 @@ impl Recovery {
         }
     }
 
-    /// Begins to ask about a position. Earlier answers no longer count.
+    /// Switches the run to a new catch-up request. Responses to earlier requests no longer count.
     pub(super) fn ask(&mut self, request: CatchUpRequest, needs_everyone: bool) -> Task {
         self.run_mut()
             .map_or(Task::Wait, |run| run.ask(request, needs_everyone))
     }
 
-    /// Stops the retries of a run's request until there is activity.
+    /// Suspends retries of the catch-up request until there is activity from a member, the host or the
+    /// transport.
     pub(super) fn park(&mut self) {
         if let Some(run) = self.run_mut() {
             run.park();
@@ -110,29 +117,29 @@ impl Recovery {
         self.run().is_some_and(Run::is_parked)
     }
 
-    /// Handles the retry timer. `is_empty` says whether the conversation has no record yet.
+    /// Handles the retry timer. `is_empty` indicates that the conversation has no records yet.
     pub(super) fn on_timer(&mut self, is_empty: bool) -> Task {
         self.run_mut().map_or(Task::Wait, |run| run.on_timer(is_empty))
     }
 
-    /// Stops waiting for every member, if a quorum has answered.
+    /// Ends catch-up without waiting for every member, provided that a quorum has responded.
     pub(super) fn settle_early(&mut self) -> Option<Task> {
         self.run_mut()?.settle_early()
     }
 
-    /// Restarts a paused run's retries, after activity from the host or the transport.
+    /// Restarts the retries of a paused recovery run, following activity from the host or the transport.
     pub(super) fn on_activity(&mut self) -> Task {
         self.run_mut().map_or(Task::Wait, Run::on_activity)
     }
 
-    /// Takes another member's message as activity. At a settled position only a catch-up request counts: its sender may
-    /// lack our vote.
+    /// Treats another member's message as activity, which restarts a paused run. Once the end of the history
+    /// has been found, only a catch-up request counts, because its sender may be missing our vote.
     pub(super) fn on_message(&mut self, is_request: bool) -> Task {
         let run = self.run_mut().filter(|run| is_request || !run.is_settled());
         run.map_or(Task::Wait, Run::on_activity)
     }
 
-    /// Checks that an answer is another member's, and is for the latest request.
+    /// Checks that a catch-up response comes from another member and matches our latest request.
     pub(super) fn require_asked(&self, sender: AgentId, request: &CatchUpRequest) -> Result<(), Ignored> {
         let asked = self.run().ok_or(Ignored::NotRecovering)?.request();
         if sender == asked.requester_agent_id || request != asked {
@@ -141,26 +148,30 @@ impl Recovery {
         Ok(())
     }
 
-    /// Counts a member's verified answer that it has no next item.
+    /// Counts a member's verified "incomplete" response, which states that it has no item after the requested
+    /// position.
     pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<Task, Ignored> {
         self.run_mut()
             .ok_or(Ignored::NotRecovering)?
             .on_incomplete(sender)
     }
 
-    /// Notes that a member voted at this position to re-anchor to another instance.
+    /// Records that a member voted at the local position to re-anchor to a Router instance other than the
+    /// current one.
     pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), Ignored> {
         self.run_mut()
             .ok_or(Ignored::NotRecovering)?
             .on_vote_for_other_instance()
     }
 
-    /// Notes that a member seems to have more history. Returns whether that is worth a new request.
+    /// Records that `member` appears to have more history than we do. Returns whether to send a new catch-up
+    /// request.
     pub(super) fn on_hint(&mut self, member: AgentId) -> bool {
         self.run_mut().is_some_and(|run| run.on_hint(member))
     }
 
-    /// Notes that the head or the anchor changed. Returns whether a run must ask about the new position.
+    /// Handles a change of the head or the anchor. Returns whether a run is in progress, in which case it
+    /// must send a catch-up request for the new position.
     pub(super) fn on_moved(&mut self) -> bool {
         self.run_mut().map(Run::on_moved).is_some()
     }
@@ -171,7 +182,7 @@ impl Recovery {
         }
     }
 
-    /// The messages that the run keeps for later.
+    /// Returns the buffer of messages that the recovery run cannot use yet, or `None` if there is no run.
     pub(super) fn buffer_mut(&mut self) -> Option<&mut MessageBuffer> {
         self.run_mut().map(Run::buffer_mut)
     }
@@ -180,7 +191,8 @@ impl Recovery {
         self.run().is_none()
     }
 
-    /// Whether a run began because the conversation is anchored to another instance.
+    /// Returns whether a run is in progress that started because the conversation is anchored to a different
+    /// Router instance.
     pub(super) fn is_reanchoring(&self) -> bool {
         self.run().is_some_and(Run::is_reanchoring)
     }

@@ -1,4 +1,5 @@
-//! The phases of one recovery run. A [`Run`] takes answers, timers and activity, and returns the next [`Task`].
+//! The phases of one recovery run. A [`Run`] takes responses, timers and activity as input, and returns the
+//! next [`Task`].
 //!
 //! ```text
 //!     ask ──▶ Asking ─── enough answers ──▶ Settled
@@ -8,7 +9,8 @@
 //!           Unanswered ── enough answers ──┘ Unfinished
 //! ```
 //!
-//! A program that sleeps goes from `Asking` to `Parked` at once, and activity brings it back.
+//! A sleeping agent (one that starts afresh for each piece of work) moves from `Asking` to `Parked`
+//! immediately, and back again when there is activity.
 
 use std::collections::BTreeSet;
 
@@ -21,48 +23,50 @@ use crate::engine::io::timing::{CATCH_UP_BASE_MS, CATCH_UP_RETRIES_MAX, backoff_
 use crate::engine::io::{Ignored, RecoveryPhase, RecoveryReason};
 use crate::values::CatchUpRequest;
 
-/// Whose "incomplete" answers settle the requested position as the end of the history.
+/// How many members must respond "incomplete" before the requested position counts as the end of the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Needs {
-    /// `q(n) - 1` others.
+    /// Enough other members to form a quorum with the local agent: `q(n) - 1`.
     Quorum,
-    /// All others, because a member voted here to re-anchor to an earlier instance.
+    /// All other members, because a member voted at this position to re-anchor to an earlier Router instance.
     EveryMember,
-    /// `q(n) - 1` others, whatever votes arrive, because the retries ran out once.
+    /// Enough other members to form a quorum (`q(n) - 1`), regardless of any votes that arrive, because the
+    /// retries have already run out once.
     QuorumForGood,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// The request is sent and retried.
+    /// The catch-up request has been sent and is being retried.
     Asking { needs: Needs, retries: u32 },
-    /// The request is not retried before there is activity.
+    /// The catch-up request is not retried until there is activity from a member, the host or the transport.
     Parked { needs: Needs },
-    /// The request's retries ran out. Late answers still count.
+    /// The catch-up request ran out of retries. Late responses still count.
     Unanswered,
-    /// The position is the end of the history. The local re-anchor vote or staged successor is sent and retried.
+    /// Catch-up has found the end of the history. The local re-anchor vote or staged successor is being sent
+    /// and retried.
     Settled { retries: u32 },
-    /// The retries at the settled position ran out.
+    /// The end of the history was found, but the re-anchor vote or staged successor ran out of retries.
     Unfinished,
 }
 
-/// What the conversation must do next for its run.
+/// What the conversation must do next for its recovery run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use]
 pub(crate) enum Task {
     Wait,
-    /// Send the request, and set the retry timer.
+    /// Send the catch-up request, and set the retry timer.
     Request,
-    /// Enough members have answered: cancel the retry timer, and end the run or re-anchor.
+    /// Cancel the retry timer, and either end the run or re-anchor, because enough members have responded.
     Settle,
-    /// End the run or restart an empty conversation without enough answers. A member that never saw the GENESIS cannot
-    /// answer, and learns of the conversation only from a new proposal.
+    /// End the run or restart the empty conversation, even though too few members have responded. A member
+    /// that never saw the GENESIS cannot respond, and only learns of the conversation from a new proposal.
     ///
-    /// This is safe because a GENESIS needs every member's signature. A member that has a certified GENESIS signs no
-    /// other, and this endpoint adopts that GENESIS when it arrives.
+    /// This is safe because a GENESIS needs every member's signature. A member that has a certified GENESIS
+    /// signs no other, and this endpoint adopts that GENESIS when it arrives.
     SettleEmpty,
-    /// Send the local re-anchor vote or staged successor again, and set the retry timer. A member that missed it has no
-    /// other source.
+    /// Resend the local re-anchor vote or staged successor, and set the retry timer. A member that missed it
+    /// cannot get it any other way.
     Repeat,
 }
 
@@ -74,12 +78,13 @@ pub(crate) struct Run {
     phase: Phase,
     /// The latest catch-up request.
     request: CatchUpRequest,
-    /// The members that answered it with "incomplete".
+    /// The members that have responded to `request` with "incomplete", meaning that they have no further
+    /// item.
     answered: BTreeSet<AgentId>,
-    /// The members that triggered a new request at this position. Each may do so once.
+    /// The members that have triggered a new catch-up request at this position. Each may do so only once.
     prompted: BTreeSet<AgentId>,
     buffer: MessageBuffer,
-    /// The messages to resend after a restart, once this run ends.
+    /// The resends that an engine restart calls for, deferred until this run ends.
     resume: Option<Resume>,
     has_left_anchor: bool,
 }
@@ -105,7 +110,7 @@ impl Run {
             resume,
             has_left_anchor: false,
         };
-        // A re-anchor begins by discarding the outbox.
+        // A re-anchor starts by discarding the outbox, so those messages are no longer pending.
         if run.is_reanchoring()
             && let Some(resume) = &mut run.resume
         {
@@ -114,7 +119,7 @@ impl Run {
         run
     }
 
-    /// Begins to ask about a position. Earlier answers no longer count.
+    /// Switches to a new catch-up request. Responses to earlier requests no longer count.
     pub(super) fn ask(&mut self, request: CatchUpRequest, needs_everyone: bool) -> Task {
         let needs = if needs_everyone {
             Needs::EveryMember
@@ -136,7 +141,8 @@ impl Run {
         matches!(self.phase, Phase::Parked { .. })
     }
 
-    /// Counts a member's answer that it has no next item.
+    /// Counts a member's "incomplete" response, which states that it has no item after the requested
+    /// position.
     pub(super) fn on_incomplete(&mut self, sender: AgentId) -> Result<Task, Ignored> {
         if !self.answered.insert(sender) {
             return Err(Ignored::Duplicate);
@@ -144,7 +150,7 @@ impl Run {
         Ok(self.settle_if_answered())
     }
 
-    /// Handles the retry timer. `is_empty` says whether the conversation has no record yet.
+    /// Handles the retry timer. `is_empty` indicates that the conversation has no records yet.
     pub(super) fn on_timer(&mut self, is_empty: bool) -> Task {
         match self.phase {
             Phase::Asking { needs, retries } if retries < CATCH_UP_RETRIES_MAX => {
@@ -164,14 +170,15 @@ impl Run {
         }
     }
 
-    /// Settles with a quorum's answers, as if the retries had run out. `None` if there are too few.
+    /// Ends catch-up on the responses of a quorum, as if the retries had run out. Returns `None` if too few
+    /// members have responded.
     pub(super) fn settle_early(&mut self) -> Option<Task> {
         let is_asking = matches!(self.phase, Phase::Asking { .. });
         (is_asking && self.answered.len() >= readiness_answers(self.members))
             .then(|| self.enter(Phase::Settled { retries: 0 }, Task::Settle))
     }
 
-    /// Restarts the retries if they ran out, after activity from a member, the host or the transport.
+    /// Restarts the retries of a paused run, following activity from a member, the host or the transport.
     pub(super) fn on_activity(&mut self) -> Task {
         match self.phase {
             Phase::Parked { needs } => self.enter(Phase::Asking { needs, retries: 0 }, Task::Request),
@@ -184,7 +191,8 @@ impl Run {
         }
     }
 
-    /// Waits for every member while retries remain, because one voted at this position for another instance.
+    /// Requires a response from every member for as long as retries remain, because a member voted at this
+    /// position to re-anchor to a different Router instance.
     pub(super) fn on_vote_for_other_instance(&mut self) -> Result<(), Ignored> {
         match &mut self.phase {
             Phase::Asking { needs, .. } | Phase::Parked { needs } if *needs == Needs::Quorum => {
@@ -195,13 +203,14 @@ impl Run {
         }
     }
 
-    /// Notes that a member seems to have more history. Returns whether that is worth a new request.
+    /// Records that `member` appears to have more history than we do. Returns whether to send a new catch-up
+    /// request.
     pub(super) fn on_hint(&mut self, member: AgentId) -> bool {
         // No new request is needed while one is pending: it or its retry will be answered.
         !matches!(self.phase, Phase::Asking { .. } | Phase::Parked { .. }) && self.prompted.insert(member)
     }
 
-    /// Forgets what belongs to the old position, after the head or the anchor changed.
+    /// Discards the state tied to the previous position, after the head or the anchor has changed.
     pub(super) fn on_moved(&mut self) {
         self.buffer.drop_successor();
         self.prompted.clear();
@@ -225,7 +234,8 @@ impl Run {
         }
     }
 
-    /// The phase to report and the number of answers that end it; `None` once the position is settled.
+    /// Returns the recovery phase to report and the number of responses needed to complete it, or `None` once
+    /// the end of the history has been found.
     pub(crate) fn answers_needed(&self) -> Option<(RecoveryPhase, usize)> {
         match self.phase {
             Phase::Asking {
@@ -266,17 +276,18 @@ impl Run {
         self.reason
     }
 
-    /// Whether the run began because the conversation is anchored to another instance.
+    /// Returns whether the run started because the conversation is anchored to a different Router instance.
     pub(super) fn is_reanchoring(&self) -> bool {
         matches!(self.reason, RecoveryReason::RouterInstanceChanged { .. })
     }
 
-    /// Whether catch-up has found the end of the history.
+    /// Returns whether catch-up has found the end of the history.
     pub(crate) fn is_settled(&self) -> bool {
         matches!(self.phase, Phase::Settled { .. } | Phase::Unfinished)
     }
 
-    /// Whether the run has no retries. Nothing is sent until [activity](Self::on_activity) restarts them.
+    /// Returns whether the run's retries have run out or are suspended. Nothing is sent until
+    /// [activity](Self::on_activity) restarts them.
     pub(crate) fn is_paused(&self) -> bool {
         matches!(
             self.phase,
@@ -284,7 +295,7 @@ impl Run {
         )
     }
 
-    /// Whether the anchor changed during this run.
+    /// Returns whether the anchor changed during this run.
     pub(crate) fn has_left_anchor(&self) -> bool {
         self.has_left_anchor
     }
@@ -293,7 +304,8 @@ impl Run {
         &self.request
     }
 
-    /// The members that answered the request with "incomplete".
+    /// Returns the members that have responded to the latest catch-up request with "incomplete", meaning that
+    /// they have no further item.
     pub(crate) fn answered(&self) -> &BTreeSet<AgentId> {
         &self.answered
     }
@@ -302,7 +314,7 @@ impl Run {
         &mut self.buffer
     }
 
-    /// Counts the members' messages that are kept for later.
+    /// Returns the number of members' messages that are buffered for later.
     pub(crate) fn buffered(&self) -> usize {
         self.buffer.len()
     }
@@ -318,7 +330,7 @@ mod tests {
     use crate::test_support::Conversation;
     use crate::values::CatchUpRequestKind;
 
-    /// A run of the first of four members, and the other three.
+    /// Returns a new run for the first of four members, and the ids of the other three.
     fn asking() -> (Run, Vec<AgentId>) {
         let membership = Conversation::new(4).membership;
         let mut others = membership.agent_ids();

@@ -1,4 +1,5 @@
-//! Collects at startup what the certified records mean for the host: its finished posts, and its deliveries.
+//! Rebuilds the host-facing state from the certified records at startup: the finished local posts, and the
+//! deliveries of other members' posts.
 
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use crate::engine::protocol::authoring::{Intents, KeyedPost};
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, Origin};
 
-/// The posts of all certified records that were read so far.
+/// The finished local posts and the deliveries found in the certified records read so far.
 pub(crate) struct Completions {
     local_id: AgentId,
     deliveries: Deliveries,
@@ -31,14 +32,16 @@ impl Completions {
         }
     }
 
-    /// Like [`new`](Self::new), for a lazy engine: the deliveries' messages stay in the store.
+    /// Creates an empty collection like [`new`](Self::new), but for a lazy engine, which leaves the
+    /// deliveries' messages in the store.
     pub(crate) fn without_messages(local_id: AgentId) -> Self {
         let mut completions = Completions::new(local_id);
         completions.deliveries.leave_messages_in_store();
         completions
     }
 
-    /// Checks that a record's origin fits its author, and remembers its send key or its delivery.
+    /// Checks that a record's origin (local or remote) matches its author, and records its send key or its
+    /// delivery.
     pub(super) fn add(
         &mut self,
         row: &CertifiedRecordRow,
@@ -87,7 +90,7 @@ impl Completions {
         Ok(())
     }
 
-    /// Counts a record that only waits to be deleted.
+    /// Counts a record of a forgotten conversation that is awaiting deletion.
     pub(crate) fn count_forgotten(&mut self, row: &CertifiedRecordRow) {
         match row.origin {
             Origin::Local(_) => self.local_posts += 1,
@@ -95,7 +98,7 @@ impl Completions {
         }
     }
 
-    /// The number of the local agent's certified posts, and of the others'.
+    /// Returns the number of certified posts by the local agent and by other members, in that order.
     pub(crate) fn counts(&self) -> (u64, u64) {
         (self.local_posts, self.remote_posts)
     }

@@ -10,7 +10,8 @@ use crate::membership::Membership;
 use crate::store::Snapshot;
 use crate::store::rows::EvidenceRow;
 
-/// Verifies the rows about `subject`, and that each row's key matches its signer and subject.
+/// Loads and verifies the signed statements about `subject`, checking that each row's key matches its signer
+/// and subject.
 pub(super) fn load_evidence(
     rows: &Snapshot,
     subject: Subject,

@@ -22,7 +22,8 @@ pub(crate) fn posts_by_conversation(
     Ok(posts)
 }
 
-/// Adds the unfinished posts and their keys to `intents`, which must have the keys of the certified posts already.
+/// Verifies the unfinished posts and adds them, with their send keys, to `intents`, which must already
+/// contain the keys of the certified posts.
 pub(super) fn load_intents(
     mut posts: Vec<PostIntentRow>,
     intents: &mut Intents,

@@ -1,4 +1,4 @@
-//! Reads one record or re-anchor of a conversation back from the store, for a catch-up answer or a page of the history.
+//! Reads a single record or re-anchor back from the store, for a catch-up response or a page of history.
 
 use super::{Trust, load_anchor_at, load_certified};
 use crate::engine::io::Corruption;
@@ -8,7 +8,7 @@ use crate::store::{Key, Read, Row, Snapshot};
 use crate::values::{AnchorHash, CatchUpItem, RouterAnchor};
 
 impl Conversation {
-    /// Returns the store reads needed to load an item.
+    /// Returns the store reads needed to load `item`, a record or re-anchor.
     pub(crate) fn item_reads(&self, item: Next) -> Vec<Read> {
         let id = *self.membership().conversation_id();
         let key = Key::of(id);
@@ -33,7 +33,8 @@ impl Conversation {
         }
     }
 
-    /// Loads an item from `rows` and verifies it as startup does. Returns `None` if the chain has no such item.
+    /// Loads a record or re-anchor from `rows` and verifies it the same way as at startup. Returns `None` if
+    /// the chain has no such item.
     pub(crate) fn load_item(
         &self,
         rows: &Snapshot,

@@ -1,4 +1,5 @@
-//! Verifies one conversation's rows at startup: its chain, and then its lock, candidates and obligations.
+//! Verifies one conversation's rows at startup: first its chain, then its lock, re-anchor candidates and
+//! dissemination obligations.
 
 use super::evidence::load_evidence;
 use super::intents::load_intents;
@@ -23,12 +24,12 @@ use crate::store::{Key, Row, Snapshot, Table};
 use crate::values::{ActionCore, ClosedValue, ConversationId, ReanchorBody, RecordHash};
 use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
-/// What vouches for the hashes and signatures of a certified record.
+/// How the hashes and signatures of a stored certified record are checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verifier {
-    /// [`Loading::step`] verifies them.
+    /// [`Loading::step`] verifies the record's hashes and signatures.
     Loader,
-    /// They were verified before, and the caller checks the MAC that says so.
+    /// The record was verified earlier, and the caller checks the MAC that proves it.
     Mac,
 }
 
@@ -61,12 +62,13 @@ impl Loading {
         &self.foundations.membership
     }
 
-    /// The number of records that the stored head claims.
+    /// Returns the number of certified records according to the stored head.
     pub(crate) fn records(&self) -> u64 {
         self.foundations.records()
     }
 
-    /// Takes a page instead of the next records. They must not be among the last few.
+    /// Appends the next records to the chain from a checkpoint page instead of their own rows. The page must
+    /// not cover any of the most recent records, which are kept in memory in full.
     pub(crate) fn step_page(&mut self, mut page: RecordPageRow) -> Result<(), Corruption> {
         self.walk.pass_page(&self.foundations, &page)?;
         for facts in std::mem::take(&mut page.records) {
@@ -80,9 +82,10 @@ impl Loading {
         Ok(())
     }
 
-    /// Takes the next certified record. Only its place in the chain stays in memory, unless it is among the last few.
+    /// Appends the next certified record. Only its place in the chain is kept in memory, unless it is one of
+    /// the most recent records.
     ///
-    /// Returns the record as its page has it, if a page may.
+    /// Returns the record's entry for a checkpoint page, or `None` while its delivery is unacknowledged.
     pub(crate) fn step(
         &mut self,
         row: &CertifiedRecordRow,
@@ -100,7 +103,7 @@ impl Loading {
                 ActionProgress::of_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
             self.recent.push(progress, row.ordinal);
         } else if verifier == Verifier::Loader {
-            // Nobody is about to read an old record, so its statements would only fill the cache.
+            // An old record is unlikely to be read soon, so don't fill the cache with its signatures.
             verify_row(
                 row,
                 unpack_action(row, membership)?,
@@ -111,7 +114,8 @@ impl Loading {
         Ok(paged(row, outline))
     }
 
-    /// Verifies the conversation's rows outside the certified chain. `posts` are its unfinished posts.
+    /// Verifies the rows outside the certified chain and returns the loaded conversation. `posts` are its
+    /// local posts that are not yet certified.
     pub(crate) fn finish(
         self,
         rows: &Snapshot,
@@ -162,7 +166,8 @@ impl Loading {
     }
 }
 
-/// Loads the candidates. Each must leave the current anchor, select a certified record and name its own instance.
+/// Loads the re-anchor candidates. Each must replace the current anchor, select a certified record and target
+/// a different Router instance from the other candidates.
 fn load_candidates(
     rows: &Snapshot,
     key: &Key,
@@ -191,7 +196,8 @@ fn load_candidates(
     Ok(candidates)
 }
 
-/// Verifies the lock at the head with its action's progress. There must be no other lock.
+/// Loads and verifies the proposal lock at the head, along with the signatures and votes collected for its
+/// action. A lock at any other position is corruption.
 fn load_lock(
     rows: &Snapshot,
     key: &Key,
@@ -248,7 +254,8 @@ fn load_lock(
     Ok(Voting::locked_on(progress))
 }
 
-/// Verifies the obligations, and returns the records whose copy has not been queued.
+/// Verifies the obligations to send a copy of each staged record to the other members, and returns the
+/// records whose copy has not been queued yet.
 fn load_obligations(rows: &Snapshot, key: &Key) -> Result<Vec<RecordHash>, Corruption> {
     let mut owed = Vec::new();
     let mut obligations = rows.below::<ObligationRow>(key)?;

@@ -1,7 +1,8 @@
-//! Computes a chained MAC over verified records, so that later starts need not verify their signatures again (decision 0085).
-//! Start at `MacKey`.
+//! Computes a chained MAC over verified records, so that their signatures need not be verified again on every
+//! startup (decision 0085). Start at `MacKey`.
 //!
-//! The MAC covers a record once it is no longer among the last few, because no late signature is added to its row after that.
+//! A record is added to the MAC once it is no longer one of the most recent, because from then on no late
+//! signatures are added to its row.
 
 use conclave_crypto::WireVersions;
 use hmac::digest::CtOutput;
@@ -16,15 +17,17 @@ use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, ChainMac, ConversationStateRow, MacTag, PackedRecord};
 use crate::values::{AnchorHash, RecordHash};
 
-/// Raise this when a release refuses or reads differently any row that `verify_row` has accepted before. No older MAC
-/// matches then, so each store's next start verifies every signature under the new rules.
+/// The version of the verification rules. Increment it when a release rejects or reinterprets any row that
+/// `verify_row` used to accept. This invalidates all existing MACs, so every store verifies all its
+/// signatures under the new rules on its next startup.
 const VERIFICATION_RULES: u32 = 1;
 
-/// Extends the MACs of one conversation. Only the local agent's key can.
+/// The key for one conversation's chained MAC. It can only be derived from the local agent's private key.
 pub(crate) struct MacKey(Hmac<Sha256>);
 
 impl MacKey {
-    /// The key depends on all that a row's validity depends on: the rules, the membership and the accepted versions.
+    /// Derives the MAC key, binding it to everything that affects a row's validity: the verification rules,
+    /// the membership and the accepted wire versions.
     pub(crate) fn new(local: &Local, membership: &Membership) -> Self {
         let info = separated(
             "store-mac-key",
@@ -39,7 +42,8 @@ impl MacKey {
         MacKey(Hmac::new_from_slice(&key).expect("HMAC takes a key of any length"))
     }
 
-    /// Returns the MAC that also covers the next record. That is all of its row but its origin, which nobody signs.
+    /// Returns `mac` extended to cover the next record. The record's whole row is covered except for its
+    /// origin, which is not signed.
     pub(crate) fn extend(
         &self,
         mac: ChainMac,
@@ -61,7 +65,7 @@ impl MacKey {
     }
 }
 
-/// Compares the tags in constant time.
+/// Returns whether two MACs are equal, comparing their tags in constant time.
 fn is_same(one: ChainMac, other: ChainMac) -> bool {
     let tag = |mac: ChainMac| CtOutput::<Hmac<Sha256>>::new((*mac.tag.as_bytes()).into());
     one.records == other.records && tag(one) == tag(other)
@@ -71,14 +75,15 @@ fn listed(versions: &WireVersions) -> String {
     versions.iter().map(|version| version.to_string() + ",").collect()
 }
 
-/// Computes a conversation's MAC from its rows at a start, and compares the stored one with it.
+/// Recomputes a conversation's MAC from its rows at startup and compares it with the stored MAC.
 pub(crate) struct MacCheck {
     key: MacKey,
     state: ConversationStateRow,
-    /// The MAC that stands for the signatures of its records. It is empty if the start verifies them all.
+    /// The stored MAC, which is trusted in place of the signatures of the records it covers. Empty if this
+    /// startup verifies every signature.
     claimed: ChainMac,
     computed: ChainMac,
-    /// Whether `computed` has been equal to `claimed`.
+    /// Whether `computed` has matched `claimed` at any point.
     has_matched: bool,
 }
 
@@ -98,7 +103,8 @@ impl MacCheck {
         }
     }
 
-    /// Takes the conversation's next row, and says what must vouch for its signatures.
+    /// Processes the conversation's next record row, and returns whether its signatures are covered by the
+    /// stored MAC or must be verified.
     pub(crate) fn take(&mut self, row: &CertifiedRecordRow) -> Verifier {
         let records = self.state.records().unwrap_or_default();
         if self.computed.records < records.saturating_sub(RETAINED_ACTIONS_MAX as u64) {
@@ -113,11 +119,12 @@ impl MacCheck {
         }
     }
 
-    /// Returns the MAC of all old records, and whether it differs from the stored one. Call it only when the rows that
-    /// the stored MAC does not cover are verified.
+    /// Returns the MAC over all but the most recent records, and whether it differs from the stored MAC. Call
+    /// this only after verifying the rows that the stored MAC does not cover.
     ///
     /// # Errors
-    /// If the stored MAC is not that of its records. They may still be valid.
+    /// Fails if the stored MAC does not match its records, although the records themselves may still be
+    /// valid.
     pub(crate) fn finish(self) -> Result<(ChainMac, bool), Corruption> {
         super::require(
             &self.state,

@@ -1,5 +1,5 @@
-//! Verifies stored rows as a history ("Persistence and compatibility"). Startup and history reads use the same checks.
-//! Start at `ChainWalk`. `Loading` builds a conversation with it.
+//! Verifies that stored rows form a valid history ("Persistence and compatibility"). Startup and history
+//! reads use the same checks. Start at `ChainWalk`, which `Loading` uses to build a conversation.
 
 mod completions;
 mod evidence;
@@ -69,7 +69,7 @@ pub(crate) fn corrupt<R: Row>(row: &R, problem: impl ToString) -> Corruption {
     Corruption::at(R::TABLE, &row.key(), problem)
 }
 
-/// Reports the row as corrupt unless `agrees` is true.
+/// Returns a corruption error for `row` unless `agrees` is true.
 pub(crate) fn require(row: &impl Row, agrees: bool, problem: &'static str) -> Result<(), Corruption> {
     if agrees {
         Ok(())
@@ -78,11 +78,11 @@ pub(crate) fn require(row: &impl Row, agrees: bool, problem: &'static str) -> Re
     }
 }
 
-/// A conversation's membership and anchors, verified.
+/// A conversation's verified membership and anchors, loaded from the store.
 pub(crate) struct Foundations {
     pub(crate) membership: Arc<Membership>,
     state: ConversationStateRow,
-    /// Oldest first; never empty.
+    /// The conversation's anchors, oldest first. Never empty.
     anchors: Vec<StoredAnchor>,
 }
 
@@ -93,7 +93,7 @@ struct StoredAnchor {
 }
 
 impl Foundations {
-    /// Verifies a conversation's membership, state and anchors.
+    /// Loads and verifies a conversation's membership, state and anchors.
     pub(crate) fn load(
         rows: &Snapshot,
         id: &ConversationId,
@@ -134,12 +134,12 @@ impl Foundations {
         })
     }
 
-    /// The number of records that the stored head claims.
+    /// Returns the number of records that the conversation's stored head claims to have.
     pub(crate) fn records(&self) -> u64 {
         self.state.records().unwrap_or_default()
     }
 
-    /// Moves `position` to the anchor at `index`, which must extend it.
+    /// Advances `position` to the anchor at `index`. Fails unless that anchor extends `position`.
     fn extend(&self, index: usize, position: &mut Position) -> Result<(), &'static str> {
         let next = self.anchors.get(index).ok_or("no anchor is the record's")?;
         let previous = Some(position.anchor_hash);
@@ -162,7 +162,7 @@ pub(crate) struct ChainWalk {
 }
 
 impl ChainWalk {
-    /// Starts before the first record.
+    /// Starts a walk before the conversation's first record.
     pub(crate) fn begin(foundations: &Foundations) -> Self {
         ChainWalk {
             anchor_index: 0,
@@ -175,8 +175,9 @@ impl ChainWalk {
         }
     }
 
-    /// Checks that a row extends the chain, and returns its outline. That relies on the row's hashes, so [`verify_row`] or
-    /// the conversation's MAC must vouch for the row too.
+    /// Checks that a row extends the chain, and returns its outline (the record's position and post). The
+    /// check trusts the row's hashes, so the row must also be authenticated by [`verify_row`] or the
+    /// conversation's MAC.
     pub(crate) fn step(
         &mut self,
         foundations: &Foundations,
@@ -200,7 +201,8 @@ impl ChainWalk {
         Ok(outline)
     }
 
-    /// Passes the records of a page. Only their anchors are checked, and the next record must extend the last of them.
+    /// Advances past the records summarised in `page`, checking only their anchors. The next record must
+    /// extend the last of them.
     fn pass_page(&mut self, foundations: &Foundations, page: &RecordPageRow) -> Result<(), Corruption> {
         require(
             page,
@@ -216,7 +218,7 @@ impl ChainWalk {
         Ok(())
     }
 
-    /// Moves on to the anchor of the next record.
+    /// Advances through the anchors until it reaches `anchor_hash`, the anchor of the next record.
     fn reach(&mut self, foundations: &Foundations, anchor_hash: &AnchorHash) -> Result<(), &'static str> {
         while *anchor_hash != self.position.anchor_hash {
             self.anchor_index += 1;
@@ -225,7 +227,8 @@ impl ChainWalk {
         Ok(())
     }
 
-    /// Checks the anchors after the last record, and that the stored head is the chain's end.
+    /// Checks that the stored head matches the end of the chain, and that any anchors after the last record
+    /// extend it.
     pub(crate) fn finish(mut self, foundations: &Foundations) -> Result<(), Corruption> {
         let state = &foundations.state;
         let agrees =
@@ -242,7 +245,7 @@ impl ChainWalk {
     }
 }
 
-/// Reads one certified record and verifies it as a whole.
+/// Reads one certified record and verifies it in full.
 pub(crate) fn load_certified(
     rows: &Snapshot,
     ordinal: u64,
@@ -284,7 +287,7 @@ fn key_of_anchor(membership: &Membership, hash: &AnchorHash) -> Key {
     Key::of(membership.conversation_id()).with(hash)
 }
 
-/// Verifies a stored descriptor.
+/// Decodes and verifies a stored membership descriptor.
 pub(crate) fn load_membership(
     row: &impl Row,
     canonical: &str,

@@ -1,4 +1,5 @@
-//! Reads what a chain needs of a record's row, without parsing the post's content. That would be a third of a start's work.
+//! Extracts the fields that a chain needs from a record's row. The post's content is left unparsed, because
+//! parsing it would account for a third of the startup work.
 
 use conclave_crypto::WireVersion;
 
@@ -9,11 +10,12 @@ use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, RecordFacts};
 use crate::values::{Content, RecordHash};
 
-/// A record's place and post, as its row claims them. `verify_row` or the conversation's MAC must vouch for that row.
+/// A record's position in the chain and its post's metadata, read from its row without verification. The row
+/// must be authenticated separately, by `verify_row` or by the conversation's MAC.
 pub(crate) struct Outline {
-    /// They have no send key.
+    /// The record's hashes and post metadata. `send_key` is always `None`.
     pub(super) facts: RecordFacts,
-    /// The record that it extends.
+    /// The hash of the preceding record, or `None` for GENESIS.
     pub(super) previous: Option<RecordHash>,
     /// The post's wire version.
     pub(super) version: WireVersion,
@@ -21,7 +23,8 @@ pub(crate) struct Outline {
 
 impl Outline {
     pub(super) fn of(row: &CertifiedRecordRow, membership: &Membership) -> Result<Self, Corruption> {
-        // The action is only hashed and measured, and does not leave this function.
+        // The content can stay unparsed, because the action is only hashed and measured here and is then
+        // dropped.
         let action = unpack_with(row, membership, Content::unparsed)?;
         Ok(Outline {
             facts: facts_of(&action, row.record_hash, row.anchor_hash),

@@ -1,6 +1,7 @@
-//! Packs a certified record for its row, and rebuilds and verifies it from there (decision 0053).
+//! Packs a certified record into its row, and rebuilds and verifies it from that row (decision 0053).
 //!
-//! Each part is packed, rebuilt and compared. A part that differs keeps its text, so reads give back exactly what was signed.
+//! Each part of the record is packed, rebuilt and compared with the original. A part that does not round-trip
+//! is stored as text, so reads always return exactly what was signed.
 
 use conclave_crypto::EncodedSignedMessage;
 
@@ -15,7 +16,8 @@ use crate::store::rows::{CertifiedRecordRow, PackedAction, PackedRecord, PackedS
 use crate::values::{ActionCore, AnchorHash, ClosedValue, Content, PostActionCore, RecordCore};
 use crate::verification::{VerifiedAction, VerifiedCertifiedRecord, VerifiedRecordCore};
 
-/// A stored record whose hashes and certificates are verified. Its anchor and its place in the chain are not.
+/// A stored record whose hashes and certificates have been verified, but not its anchor or its position in
+/// the chain.
 pub(crate) struct UnpackedRecord {
     pub(super) record: VerifiedRecordCore,
     pub(super) signatures: SignerMap,
@@ -36,7 +38,8 @@ pub fn pack_record(certified: &VerifiedCertifiedRecord, membership: &Membership)
     )
 }
 
-/// Like [`pack_record`], for a certified record with the signatures and votes that came later.
+/// Like [`pack_record`], but takes the signatures and votes separately so that they can include any that
+/// arrived after certification.
 pub(crate) fn pack_parts(
     core: &RecordCore,
     signatures: &SignerMap,
@@ -70,7 +73,7 @@ fn pack_post(action: &PostActionCore, membership: &Membership) -> Option<Vec<u8>
     (unpack_post(Reader::new(&bytes, membership), action.anchor_hash).ok()? == *action).then_some(bytes)
 }
 
-/// Packs a statement that was verified against `membership`.
+/// Packs a signature or vote that was verified against `membership`.
 pub(crate) fn pack_statement(evidence: &VerifiedEvidence, membership: &Membership) -> PackedStatement {
     let index = membership
         .index_of(evidence.signer())
@@ -90,7 +93,7 @@ pub(crate) fn pack_statement(evidence: &VerifiedEvidence, membership: &Membershi
     }
 }
 
-/// Rebuilds a row's action, and verifies nothing.
+/// Rebuilds the action from a record's row without verifying it.
 pub(crate) fn unpack_action(
     row: &CertifiedRecordRow,
     membership: &Membership,
@@ -98,7 +101,7 @@ pub(crate) fn unpack_action(
     unpack_with(row, membership, Content::decode)
 }
 
-/// Like [`unpack_action`], with another decoder for the content of a compact post.
+/// Like [`unpack_action`], but uses `decode` to decode the content of a compact post.
 pub(super) fn unpack_with(
     row: &CertifiedRecordRow,
     membership: &Membership,
@@ -121,7 +124,8 @@ fn unpack_post(mut reader: Reader<'_>, anchor_hash: AnchorHash) -> Result<PostAc
     reader.finish().map(|()| action)
 }
 
-/// Verifies a row by itself: its hashes, every signature, and that both certificates are complete. `action` is the row's.
+/// Verifies a record's row in isolation: its hashes, every signature, and that both certificates are
+/// complete. `action` must have been unpacked from `row`.
 pub(crate) fn verify_row(
     row: &CertifiedRecordRow,
     action: ActionCore,
@@ -191,7 +195,8 @@ fn verify_statement(
     evidence.map_err(|error| corrupt(row, error))
 }
 
-/// What the statements in a record's row claim about their subject.
+/// Returns the claim that a signature or vote makes about `subject`, or `None` for a kind of subject that
+/// never appears in a record's row.
 fn claim_about(subject: Subject) -> Option<Claim<'static>> {
     match subject {
         Subject::Action(action_hash) => Some(Claim::Action(action_hash)),

@@ -1,5 +1,5 @@
-//! Builds and verifies *pages*. A page is a checkpoint: one row with the hashes and ids of 64 verified records, which a
-//! lazy engine reads instead of those records. Start at `verify_page`.
+//! Builds and verifies *pages*. A page is a checkpoint: a single row with the hashes and ids of 64 verified
+//! records, which a lazily loading engine reads instead of the records themselves. Start at `verify_page`.
 
 use super::{Outline, Trust, require, unpack_action, verify_row};
 use crate::engine::io::Corruption;
@@ -9,12 +9,14 @@ use crate::store::rows::{CertifiedRecordRow, Origin, PAGE_RECORDS, RecordFacts, 
 use crate::store::{Read, Snapshot, Table};
 use crate::values::ConversationId;
 
-/// How many pages can stand for records of a chain with this many. The last records stay whole in memory.
+/// Returns how many full checkpoint pages a chain of `records` records can have. The most recent records are
+/// excluded, because they are kept in memory in full.
 pub(crate) fn old_pages(records: u64) -> u64 {
     records.saturating_sub(RETAINED_ACTIONS_MAX as u64) / PAGE_RECORDS
 }
 
-/// A record as its page has it. `None` while its delivery is not acknowledged, because a load must repeat that.
+/// Returns a record's entry for a checkpoint page, or `None` while its delivery to the host is
+/// unacknowledged, because loading the conversation must then repeat the delivery.
 pub(super) fn paged(row: &CertifiedRecordRow, outline: Outline) -> Option<RecordFacts> {
     let key = match &row.origin {
         Origin::Local(key) => key.clone(),
@@ -27,7 +29,7 @@ pub(super) fn paged(row: &CertifiedRecordRow, outline: Outline) -> Option<Record
     })
 }
 
-/// Checks that a stored page has these facts for the record at `ordinal`.
+/// Checks that a stored checkpoint page's entry for the record at `ordinal` equals `facts`.
 pub(crate) fn require_on_page(
     page: &RecordPageRow,
     ordinal: u64,
@@ -37,7 +39,8 @@ pub(crate) fn require_on_page(
     require(page, stored == facts, "it disagrees with its records")
 }
 
-/// The rows that [`verify_page`] needs: the page, its records, and the record before them.
+/// Returns the reads that [`verify_page`] needs: the checkpoint page, its records and the record that
+/// precedes them.
 pub(crate) fn page_reads(id: ConversationId, number: u64) -> Vec<Read> {
     let ordinals = (number * PAGE_RECORDS).saturating_sub(1)..(number + 1) * PAGE_RECORDS;
     let records =
@@ -47,8 +50,8 @@ pub(crate) fn page_reads(id: ConversationId, number: u64) -> Vec<Read> {
         .collect()
 }
 
-/// Verifies the records of a page, that each extends the one before, and the page itself if it is stored. Returns the page,
-/// unless one of its deliveries is not acknowledged.
+/// Verifies the records of a checkpoint page, that each extends its predecessor, and that they match the
+/// stored page if there is one. Returns the page, or `None` if any record's delivery is unacknowledged.
 pub(crate) fn verify_page(
     rows: &Snapshot,
     number: u64,

@@ -1,4 +1,5 @@
-//! Lets tests ask what a member has ever locked, staged, signed or voted for, whether or not it is certified by now.
+//! Lets tests inspect everything that a member has ever locked, staged, signed or voted for, even if it has
+//! since been certified.
 
 use super::{unpack_action, verify_row};
 use crate::certificates::EvidenceMemory;
@@ -8,10 +9,11 @@ use crate::store::rows::{CertifiedRecordRow, MembershipRow};
 use crate::store::{Key, Row, Snapshot};
 use crate::test_support::{history, registry};
 
-/// Adds the lock, the staged core and the rows of evidence that each certified record has replaced.
+/// Returns `rows` with the lock, staged record and evidence rows that each certified record replaced added
+/// back.
 ///
 /// # Panics
-/// If a record does not verify under the tests' Registry.
+/// Panics if a record does not verify against the test Registry.
 pub fn unfold(mut rows: Snapshot) -> Snapshot {
     for stored in rows.rows::<MembershipRow>().expect("memberships") {
         let text = stored.canonical_membership.as_bytes();
