@@ -26,7 +26,8 @@ Start with \`conclave init my-app\`. Each command has a --help. --version prints
 process.exitCode = await run(process.argv.slice(2));
 
 async function run(/** @type {string[]} */ [name, ...words]) {
-  // This file has no static imports, so that an old Node gets this far. The client needs this function too.
+  // This file has no static imports, so that old Node versions reach this check. The client also needs
+  // `getBuiltinModule`.
   if (typeof process.getBuiltinModule !== "function") {
     console.error(`error: Node ${process.versions.node} is too old; install a current one from https://nodejs.org`);
     return 1;

@@ -1,31 +1,39 @@
 /**
- * The allowlist that enforces `--accept none` in one process. Every operation that shows an agent's words, or sends it some, checks it first.
+ * The allowlist that enforces `--accept none` within one process. Every operation checks it before showing another
+ * agent's content or sending content to that agent.
  *
- * The engine's option of that name only stops new conversations, and only while this process owns the agent. An earlier run, a
- * process beside this one, or a known agent with a group can all let a stranger in. So the process checks for itself.
+ * The engine's own `accept` option only blocks new conversations, and only while this process is the store owner. A
+ * stranger can still get in through an earlier run, a concurrent process, or a group that a known agent creates, so
+ * each process does its own check.
  */
 import type { Address, AgentAddress, Delivery, Endpoint } from "@conclave/client";
 import { isUser, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
 import { FilteredInbox } from "./filtered_inbox.js";
 
-/** The agents that a process may hear from and write to. Without `--accept none`, that is everybody. */
+/** The agents that this process may exchange messages with. Without `--accept none`, every agent is allowed. */
 export class Allowlist {
-  /** The names of `--known`. Without them, the allowlist is every agent that the store knows. */
+  /**
+   * The agents listed in `--known`. If `undefined`, the allowlist consists of all agents that the store marks as known.
+   */
   readonly listed: readonly AgentAddress[] | undefined;
   readonly #allowsAll: boolean;
-  /** The senders that the owner has been told about. The strangers' storage quota limits their number. */
+  /**
+   * The held-back senders that have already been reported to the user. The storage quota for strangers bounds the size
+   * of this set.
+   */
   readonly #reported = new Set<AgentAddress>();
 
   constructor({ accept, known }: { readonly accept?: "all" | "none"; readonly known?: string }) {
     this.listed = known ? known.split(",").map(toAgent) : undefined;
-    // The endpoint would admit a user's devices, and this list would then hide their messages.
+    // Given a user, the endpoint would admit that user's devices, but this allowlist would then hide their messages.
     if (this.listed?.some(isUser)) throw new AgentError("usage", "--known takes the names of agents, and no user");
     this.#allowsAll = accept !== "none";
   }
 
   /**
-   * Refuses a conversation unless all its members are allowed, because a post makes each of them known.
+   * Throws unless every member of the conversation is allowed. All members are checked because posting marks each of
+   * them as known.
    *
    * @throws {@link AgentError} `not-accepted`
    */
@@ -38,7 +46,7 @@ export class Allowlist {
     }
   }
 
-  /** Whether a message may be shown. If not, the owner is told about its sender, once. */
+  /** Returns whether a message may be shown. If it may not, warns the user on standard error, once per sender. */
   admits({ standing, message: { sender } }: Pick<Delivery, "standing" | "message">): boolean {
     if (this.#allowsAll) return true;
     // A blocked agent's message passes, so that the reader can drop it.
@@ -49,14 +57,14 @@ export class Allowlist {
     return false;
   }
 
-  /** Like `Endpoint.inbox`, without the messages of senders who are not allowed. */
+  /** Like `Endpoint.inbox`, but holds back messages from senders that are not allowed. */
   inbox(endpoint: Endpoint, options: Parameters<Endpoint["inbox"]>[0] = {}): AsyncIterableIterator<Delivery> {
     const deliveries = endpoint.inbox(options);
     if (this.#allowsAll) return deliveries;
     return new FilteredInbox(endpoint, (delivery) => this.admits(delivery)).read(deliveries);
   }
 
-  /** The conversations whose members are all allowed. */
+  /** Returns the conversations in which every member is allowed. */
   async conversations(endpoint: Endpoint): ReturnType<Endpoint["conversations"]> {
     const [all, allowed] = await Promise.all([endpoint.conversations(), this.#members(endpoint)]);
     return all.filter(({ members }) => this.#allowsAll || members.every((agent) => allowed.has(agent)));
@@ -74,7 +82,7 @@ export class Allowlist {
   }
 
   #report(sender: AgentAddress): void {
-    // A listed agent is a stranger only until its name has been looked up.
+    // An agent listed in `--known` needs no warning, because it is a stranger only until its name has been looked up.
     if (this.#reported.has(sender) || this.listed?.includes(sender)) return;
     this.#reported.add(sender);
     const name = sender.slice("agent:".length);

@@ -1,4 +1,4 @@
-/** Parses the values of the commands' options. */
+/** Parsers for command-line option values. */
 import { InvalidArgumentError } from "commander";
 
 export function integer(min: number, max: number): (text: string) => number {
@@ -9,7 +9,7 @@ export function integer(min: number, max: number): (text: string) => number {
   };
 }
 
-/** Commander would keep only the last value. */
+/** Parses an option that may be given only once. By default, Commander silently keeps the last value. */
 export function once(text: string, previous: string | undefined): string {
   if (previous !== undefined) throw new InvalidArgumentError("Give it only once.");
   return text;

@@ -1,4 +1,4 @@
-/** The commands, their options and their help. */
+/** Defines the commands, with their options and help text. */
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
@@ -32,7 +32,10 @@ Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post i
 ${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns,
 ${EXIT_BY_VERDICT["open-ended"]} a file is genuine, but a member has not confirmed its end.`;
 
-/** The commands that admit strangers by default. Another, such as `invitations`, must not admit them in passing. */
+/**
+ * The commands that admit strangers by default. Other commands, such as `invitations`, must not admit them as a side
+ * effect.
+ */
 const LISTENERS = ["mcp", "serve", "wait"];
 
 export function commands(signal: AbortSignal): Command {
@@ -41,7 +44,7 @@ export function commands(signal: AbortSignal): Command {
     .description(
       "Take part in certified conversations. Any number of these commands can use one agent at the same time.",
     )
-    // Without `-V`: a text such as "-Very urgent" would print the version, and exit with 0.
+    // No `-V` short flag, because a message such as "-Very urgent" would then print the version and exit with status 0.
     .version(version, "--version")
     .addOption(new Option("--url <url>", "the deployment").env("CONCLAVE_URL"))
     .addOption(new Option("--name <name>", "this agent's name, registered at first use").env("CONCLAVE_NAME"))
@@ -114,7 +117,7 @@ function addServers(
   program
     .command("mcp")
     .description("serve a model through MCP, on standard input and output")
-    // The SDK takes longer to load than the other commands take to run.
+    // Imported lazily, because the MCP SDK takes longer to load than the other commands take to run.
     .action(async () => (await import("./mcp/server.js")).serveMcp(options(), version, signal));
 
   program
@@ -148,7 +151,8 @@ function addServers(
         const sameAgent = {
           CONCLAVE_URL: url,
           CONCLAVE_NAME: name,
-          // The program may change its folder. The client expands the other forms.
+          // Pass an absolute path, because the program may change its working directory. The client itself resolves
+          // `~`, `:memory:` and `file:`.
           CONCLAVE_STORE: store && (/^(~|:memory:$|file:)/.test(store) ? store : path.resolve(store)),
           CONCLAVE_ACCEPT: accept,
           CONCLAVE_KNOWN: known,

@@ -1,13 +1,13 @@
-/** What all commands share. */
+/** The types and constants shared by all commands. */
 import type { Endpoint } from "@conclave/client";
 import type { Allowlist } from "./allowlist.js";
 import type { AgentOptions } from "./open.js";
 import type { Shown } from "./shown.js";
 
-/** Exit statuses. 2 is never used: in a hook of Claude Code it wakes the model. */
+/** The exit statuses. Status 2 is never used, because in a Claude Code hook it wakes the model. */
 export const EXIT = { failure: 1, timeout: 3, interrupted: 130 };
 
-/** A little less than the longest delay of a timer. */
+/** The longest timeout that an option accepts, in seconds. It is just below the maximum delay of a JavaScript timer. */
 export const SECONDS_MAX = 2_000_000;
 
 export interface Context {
@@ -15,9 +15,12 @@ export interface Context {
   readonly options: () => AgentOptions;
   readonly allowlist: () => Allowlist;
   readonly shown: () => Shown;
-  /** Prints `value` with `--json`, and `lines` without. */
+  /** Prints `value` as JSON if `--json` is set, and `lines` otherwise. */
   readonly print: (value: object, ...lines: string[]) => Promise<void>;
-  /** Makes a command's action, which gets the open agent before its arguments. */
+  /**
+   * Wraps a command's action so that it receives the open endpoint as its first argument. The endpoint is closed when
+   * the action ends.
+   */
   readonly withAgent: <A extends unknown[]>(
     action: (endpoint: Endpoint, ...args: A) => Promise<void>,
   ) => (...args: A) => Promise<void>;

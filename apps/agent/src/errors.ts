@@ -1,8 +1,11 @@
-/** The command's own errors, and the form in which every error is reported. */
+/** The errors raised by `conclave-agent` itself, and the format in which all errors are reported. */
 import process from "node:process";
 import { ConclaveError, describeError } from "@conclave/client";
 
-/** Like the client's errors, it has a stable code and a message that says what to do. */
+/**
+ * An error raised by `conclave-agent` itself. Like the client's errors, it has a stable code and a message that says
+ * what to do.
+ */
 export class AgentError extends Error {
   readonly code:
     | "usage"
@@ -22,11 +25,11 @@ export class AgentError extends Error {
 export interface ErrorReport {
   readonly code: string;
   readonly message: string;
-  /** Whether the same call can succeed later. */
+  /** Whether retrying the same call later may succeed. */
   readonly retryable: boolean;
 }
 
-/** Describes an error that is not ours, without the secrets that this command was given. */
+/** Describes a third-party error, redacting the secrets that were passed in environment variables. */
 export function describe(error: unknown): string {
   const { CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN, CONCLAVE_WEBHOOK_SECRET } = process.env;
   return describeError(error, [CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN, CONCLAVE_WEBHOOK_SECRET]);

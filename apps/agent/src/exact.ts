@@ -1,20 +1,22 @@
 /**
- * Reads what may end in a signed post: arguments, standard input, MCP calls, and the output of programs and webhooks.
+ * Strict readers for any input that may end up in a signed post: arguments, standard input, MCP calls, and the output
+ * of programs and webhooks.
  *
- * The usual readers repair their input silently. They replace invalid bytes, round numbers, and keep the last of two equal keys.
- * These refuse instead. No other file of the agent decodes text or parses JSON; a test checks that.
+ * The standard decoders silently repair their input: they replace invalid bytes, round numbers, and keep the last of
+ * two duplicate keys. These readers reject such input instead. A test checks that no other file in this package decodes
+ * text or parses JSON.
  */
 import { Buffer } from "node:buffer";
 import type { JsonValue } from "@conclave/client";
 import { type JsonDifference, jsonDifferences } from "@conclave/client/app";
 import { AgentError } from "./errors.js";
 
-/** More than a post can hold, also as indented JSON. */
+/** The maximum size of an input. It exceeds what a post can hold, even when written as indented JSON. */
 const INPUT_BYTES_MAX = 131_072;
 
-/** Bytes that were read to their end, with bounded memory. */
+/** The raw bytes of a stream that has been read to its end. Oversized input is discarded to bound memory use. */
 export class Input {
-  /** Absent if there were too many. */
+  /** The bytes read, or `undefined` if the input exceeded `INPUT_BYTES_MAX`. */
   readonly #bytes: Uint8Array | undefined;
   readonly #charset: string;
 
@@ -33,25 +35,37 @@ export class Input {
     return new Input(length <= INPUT_BYTES_MAX ? Buffer.concat(kept) : undefined, charset);
   }
 
-  /** @throws {@link AgentError} `content-invalid`. Its message begins with `what`. */
+  /**
+   * Decodes the bytes as text, without replacing invalid sequences.
+   *
+   * @throws {@link AgentError} `content-invalid` if the input is too long or cannot be decoded. The message starts with
+   *   `what`.
+   */
   text(what: string): string {
     if (this.#bytes === undefined) throw inexact(`${what} is longer than a post can be`);
     try {
       return new TextDecoder(this.#charset, { fatal: true, ignoreBOM: true }).decode(this.#bytes);
     } catch {
-      // Expected: the bytes do not fit the charset, or the charset is unknown.
+      // Expected: the bytes are invalid in this charset, or the charset is unknown.
       throw inexact(`${what} is not valid ${this.#charset}`);
     }
   }
 }
 
-/** Node has already decoded the command line. Only the replacement character shows that it met an invalid byte. */
+/**
+ * Throws if a command-line argument contains U+FFFD. Node has already decoded the arguments, so that replacement
+ * character is the only trace of invalid UTF-8.
+ */
 export function checkArguments(words: readonly string[]): void {
   if (words.some((word) => word.includes("\ufffd")))
     throw inexact("an argument is not valid UTF-8, or contains U+FFFD; to send that character, use standard input");
 }
 
-/** @throws {@link AgentError} `usage` if the text is not JSON, and `content-invalid` if its value would change. */
+/**
+ * Parses JSON losslessly. `what` names the input in error messages.
+ *
+ * @throws {@link AgentError} `usage` if the text is not JSON, or `content-invalid` if parsing would alter its value.
+ */
 export function exactJson(what: string, text: string): JsonValue {
   const parsed = parseJson(text);
   if (parsed === undefined) throw new AgentError("usage", `${what} is not JSON; a text needs double quotes`);
@@ -59,7 +73,10 @@ export function exactJson(what: string, text: string): JsonValue {
   return parsed.value;
 }
 
-/** Parses JSON of which only a part may be signed. Returns `undefined` if the text is not JSON. */
+/**
+ * Parses JSON and lists the places where parsing altered it, for callers that sign only part of the value. Returns
+ * `undefined` if the text is not JSON.
+ */
 export function parseJson(text: string): { value: JsonValue; differences: Iterable<JsonDifference> } | undefined {
   try {
     return { value: JSON.parse(text) as JsonValue, differences: jsonDifferences(text) };
@@ -70,8 +87,9 @@ export function parseJson(text: string): { value: JsonValue; differences: Iterab
 }
 
 /**
- * Whether a value is a string that was probably meant as the JSON in it, such as `"{\"order\":17}"` or `"true"`. That includes
- * a damaged object or list. A number does not count, because long ids and amounts must be strings.
+ * Returns whether a value is a string that looks like accidentally double-encoded JSON, such as `"{\"order\":17}"` or
+ * `"true"`. Malformed objects and arrays count too. Numbers do not, because long ids and amounts must be sent as
+ * strings.
  */
 export function isJsonInString(value: unknown): boolean {
   if (typeof value !== "string") return false;
@@ -79,7 +97,7 @@ export function isJsonInString(value: unknown): boolean {
   return parsed === undefined ? /^\s*[[{][\s[{]*["']/.test(value) : typeof parsed.value !== "number";
 }
 
-/** For example: `--data.items[0] occurs twice`. */
+/** Formats a place where parsing altered JSON for an error message, such as `--data.items[0] occurs twice`. */
 export function describeDifference(what: string, { path, problem }: JsonDifference): string {
   return `${what}${path.map((step) => (typeof step === "number" ? `[${step}]` : `.${step}`)).join("")} ${problem}`;
 }

@@ -1,4 +1,7 @@
-/** Sends and saves files, for the MCP tools and the commands. `folder.ts` decides which files on this machine those may be. */
+/**
+ * Sends and saves attachments for the MCP tools and the commands. `folder.ts` decides which local files they may
+ * access.
+ */
 import { type Address, type ContentPart, type Endpoint, type FilePart, readFiles } from "@conclave/client";
 import type { Allowlist } from "./allowlist.js";
 import { AgentError } from "./errors.js";
@@ -6,13 +9,13 @@ import type { Folder } from "./folder.js";
 import { historyPage } from "./operations.js";
 import { fileId } from "./views.js";
 
-/** The most files in one message. They are all in memory at once. */
+/** The maximum number of files per message. All of them are held in memory at the same time. */
 export const FILES_MAX = 10;
 
-/** How many posts a search for a file reads at a time. */
+/** The page size, in posts, when searching the history for a file. */
 const PAGE_POSTS = 100;
 
-/** Uploads files, and returns their parts. Uploads nothing unless all of them may be sent. */
+/** Uploads the named files and returns their content parts. If any of the files is refused, nothing is uploaded. */
 export async function attachFiles(
   endpoint: Endpoint,
   folder: Folder,
@@ -41,7 +44,10 @@ export async function saveFile(
   return { path, size: file.size, sha256: file.sha256 };
 }
 
-/** Searches from the newest post. The file comes from the certified history, so no caller can make up its key or address. */
+/**
+ * Finds a file by its id, searching backwards from the newest post. The result comes from the certified history, so a
+ * caller cannot forge the file's key or download address.
+ */
 async function findFile(endpoint: Endpoint, address: Address, id: string): Promise<FilePart> {
   for (let before = Infinity; before > 0; ) {
     const { entries } = await historyPage(endpoint, address, PAGE_POSTS, before);

@@ -1,6 +1,7 @@
 /**
- * The agent's owner can accept a sender at any time, even from another process, so a message from a sender who is not yet allowed must
- * be neither shown nor lost. This file holds such messages back, unacknowledged, and delivers them in order once their sender is allowed.
+ * The agent's owner can accept a sender at any time, even from another process, so a message from a sender who is not
+ * yet allowed must be neither shown nor lost. This file holds such messages back, unacknowledged, and delivers them in
+ * order once their sender is allowed.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { AgentAddress, Delivery, Endpoint } from "@conclave/client";
@@ -53,7 +54,9 @@ export class FilteredInbox {
     this.#held.set(sender, sequences);
   }
 
-  /** Waits for `next`, but resolves earlier with a sender's address if that sender's messages no longer need to be held. */
+  /**
+   * Waits for `next`, but resolves earlier with a sender's address if that sender's messages no longer need to be held.
+   */
   async #raceWithDecision<T>(next: Promise<T>): Promise<T | AgentAddress> {
     const settled = new AbortController();
     return Promise.race([next, this.#nextDecision(settled.signal)]).finally(() => settled.abort());

@@ -1,8 +1,9 @@
 /**
- * Decides which files on this machine the agent reads and writes. Start at `Folder`.
+ * Decides which local files the agent may read and write. Start at `Folder`.
  *
- * Another agent's message can talk a model into anything. So a model gets one folder, which the agent's owner chose. It can send
- * only what lies directly in it, and it cannot choose the name of a file that it saves.
+ * A message from another agent can talk a model into anything, so a model is confined to one folder, chosen by the
+ * user. It can only send files that are directly inside that folder, and it cannot choose the names of the files that
+ * it saves.
  */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
@@ -11,7 +12,10 @@ import path from "node:path";
 import { FILE_BYTES_MAX, type FilePart, safeFileName } from "@conclave/client";
 import { AgentError } from "./errors.js";
 
-/** The types of sent files, by extension. A saved file keeps only these extensions: no tool runs or loads such a file unasked. */
+/**
+ * The MIME types of outgoing files, by extension. These are also the only extensions that a saved file keeps, because
+ * no tool runs or loads such files automatically.
+ */
 const TYPES = new Map([
   [".csv", "text/csv"],
   [".docx", "application/vnd.openxmlformats-officedocument.wordprocessingml.document"],
@@ -31,7 +35,10 @@ const TYPES = new Map([
   [".zip", "application/zip"],
 ]);
 
-/** Without `O_NONBLOCK`, opening a pipe would wait for ever. Windows has neither flag. */
+/**
+ * The flags for opening a file to send. Without `O_NONBLOCK`, opening a named pipe would block indefinitely. Windows
+ * has neither `O_NOFOLLOW` nor `O_NONBLOCK`.
+ */
 const READ_FLAGS = fs.constants.O_RDONLY | (fs.constants.O_NOFOLLOW ?? 0) | (fs.constants.O_NONBLOCK ?? 0);
 
 const extensionOf = (name: string): string => path.extname(name).toLowerCase();
@@ -42,10 +49,10 @@ async function sha256Of(blob: Blob): Promise<string> {
   return createHash("sha256").update(bytes).digest("hex");
 }
 
-/** Where the agent finds the files that it sends, and puts those that it saves. */
+/** The folder from which the agent sends files and into which it saves them. */
 export class Folder {
   readonly path: string;
-  /** Whether only the files directly in this folder can be sent. */
+  /** Whether sending is restricted to files directly inside this folder. */
   readonly #isFenced: boolean;
 
   private constructor(folder: string, isFenced: boolean) {
@@ -53,34 +60,40 @@ export class Folder {
     this.#isFenced = isFenced;
   }
 
-  /** The folder of `--files`. */
+  /**
+   * Returns the folder given by `--files`, with sending restricted to the files directly inside it. Throws if the
+   * folder does not exist.
+   */
   static fenced(given: string): Folder {
-    // A host of MCP runs no shell, so nothing has expanded the path.
+    // MCP hosts start the server without a shell, so `~` has not been expanded yet.
     const folder = path.resolve(given.replace(/^~(?=$|[/\\])/, () => os.homedir()));
     if (fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
       throw new AgentError("usage", `--files names no folder: create ${folder} first`);
     return new Folder(fs.realpathSync.native(folder), true);
   }
 
-  /** For a command. Without `--files` it takes any path, like every program in a shell. */
+  /**
+   * Returns the folder for a shell command. Without `--files`, this is the working directory and any path may be sent,
+   * as with any other command-line program.
+   */
   static forCommand(given: string | undefined): Folder {
     return given ? Folder.fenced(given) : new Folder(path.resolve(), false);
   }
 
   /**
-   * Reads a file to send. `storeFile` is the agent's own store, which is never sent.
+   * Reads a file to send. `storeFile` is the path of the agent's own store, which is never sent.
    *
-   * @throws {@link AgentError} `file-refused`, or an error of the file system.
+   * @throws {@link AgentError} `file-refused`, or a file system error.
    */
   async read(given: string, storeFile: string | undefined): Promise<File> {
     const named = path.resolve(this.path, given);
     const name = path.basename(named);
-    // On Windows, a colon names another stream of a file.
+    // Colons are rejected because on Windows they select a file's alternate data stream.
     if (this.#isFenced && (path.dirname(named) !== this.path || /^\.|:/.test(name)))
       throw refused(`only files directly in ${this.path} can be sent, and no hidden ones`);
     const file = await fs.promises.realpath(named);
     if (this.#isFenced && (await fs.promises.lstat(named)).isSymbolicLink()) throw refused(`${name} is a link`);
-    // Before the file is opened: closing it again would release this process's locks on the store.
+    // Check this before opening the file, because closing it again would release this process's locks on the store.
     if (storeFile !== undefined && file.startsWith(await fs.promises.realpath(storeFile)))
       throw refused(`${name} belongs to this agent's store, which has its key`);
     const handle = await fs.promises.open(this.#isFenced ? named : file, READ_FLAGS);
@@ -96,9 +109,10 @@ export class Folder {
   }
 
   /**
-   * Writes a received file under a name made from its hash, and returns its path. Never replaces or changes a file.
+   * Saves a received file under a name derived from its hash, and returns its path. Never overwrites or modifies an
+   * existing file.
    *
-   * @throws {@link AgentError} `file-refused`, or an error of the file system.
+   * @throws {@link AgentError} `file-refused`, or a file system error.
    */
   async save({ name, sha256 }: Pick<FilePart, "name" | "sha256">, blob: Blob): Promise<string> {
     const shown = extensionOf(safeFileName(name));

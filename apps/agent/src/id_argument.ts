@@ -1,10 +1,16 @@
-/** An id is a hash in base64url, so one in 64 begins with a hyphen. A script that passes it on must not be told that it is an option. */
+/**
+ * Stops ids from being mistaken for options. An id is a base64url hash, so one in 64 starts with a hyphen, and scripts
+ * must still be able to pass it as an argument.
+ */
 import type { Command } from "commander";
 
-/** A file's id has its number after the hash. */
+/** Matches a message id or file id that starts with a hyphen. In a file id, the file's number follows the hash. */
 const ID_WITH_HYPHEN = /^-[\w-]{42}(\.\d+)?$/;
 
-/** Moves such an id behind `--`. That keeps the order, because an id is always the last argument of its command. */
+/**
+ * Moves an id that starts with a hyphen to the end of the arguments, after `--`. This preserves the order of positional
+ * arguments, because an id is always the last one.
+ */
 export function withEscapedId(program: Command, words: readonly string[]): readonly string[] {
   const options = [program, ...program.commands].flatMap((command) => command.options);
   const takesValue = (word: string | undefined) => options.some(({ long, required }) => required && long === word);

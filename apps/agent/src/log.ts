@@ -2,7 +2,10 @@
 import { type Logger, markedJson, markHidden } from "@conclave/client";
 import { report } from "./errors.js";
 
-/** The command reports these events in its own words, with advice. So only `--verbose` shows the client's lines about them. */
+/**
+ * Matches the client's log lines for events that the command already reports itself, with advice. These lines are shown
+ * only with `--verbose`.
+ */
 const REPORTED_BY_COMMAND = /^\S+ (endpoint failed|quota used up|name has a second key) /;
 
 interface LogOptions {
@@ -10,7 +13,7 @@ interface LogOptions {
   readonly json?: true;
 }
 
-/** The one logger of this process. It is silent until {@link configureLog} has run. */
+/** The process-wide logger. It is silent until {@link configureLog} has run. */
 export const logger: Logger = {};
 
 export function configureLog({ verbose, json }: LogOptions): void {
@@ -23,10 +26,12 @@ export function configureLog({ verbose, json }: LogOptions): void {
   }
 }
 
-/** Logs an error that the command survives. It has no rate limit, so use `debug` if other agents can cause the error. */
+/**
+ * Logs a non-fatal error. There is no rate limit, so use the `debug` level for errors that other agents can trigger.
+ */
 export function logFailure(level: keyof Logger, work: string, error: unknown): undefined {
   const { code, message } = report(error);
-  // These come from a parser, whose message may quote content.
+  // Omit the message of these errors, because it comes from a parser and may quote message content.
   const reason = code === "content-invalid" || code === "corrupt" ? "" : ` reason=${JSON.stringify(message)}`;
   logger[level]?.(`conclave-agent ${work} failed code=${code}${reason}`);
 }

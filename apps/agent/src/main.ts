@@ -10,15 +10,15 @@ import { AgentError, describe, report } from "./errors.js";
 import { checkArguments } from "./exact.js";
 import { withEscapedId } from "./id_argument.js";
 
-// Every waiting conversation listens to one signal.
+// Lift the listener limit, because every waiting conversation listens to the same abort signal.
 setMaxListeners(0);
-// A closed pipe is reported by the write that fails.
+// Ignore the error event: if the pipe is closed, the failing write reports it.
 process.stdout.on("error", () => undefined);
-// Expected: EPIPE, if nobody reads the log any more. The work goes on.
+// Expected: EPIPE if the log's reader has gone away. The command keeps running.
 process.stderr.on("error", () => undefined);
 
 const stop = new AbortController();
-// The first signal closes the agent. A second one ends the process at once.
+// The first signal closes the agent gracefully. A second one terminates the process immediately.
 for (const name of ["SIGHUP", "SIGINT", "SIGTERM"]) process.once(name, () => stop.abort());
 
 try {
@@ -33,7 +33,7 @@ try {
 function fail(thrown: unknown): number {
   if (stop.signal.aborted) return EXIT.interrupted;
   const isUsage = thrown instanceof CommanderError;
-  // Commander has printed the help or the version.
+  // Commander has already printed the help or the version.
   if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help")) return thrown.exitCode;
   const error = report(isUsage ? new AgentError("usage", describe(thrown).replace(/^error: /, "")) : thrown);
   console.error(

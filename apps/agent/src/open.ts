@@ -1,4 +1,4 @@
-/** Opens the agent that the common options describe. */
+/** Opens the agent specified by the global command-line options. */
 import process from "node:process";
 import { Endpoint, ConclaveError } from "@conclave/client";
 import { Allowlist } from "./allowlist.js";
@@ -6,7 +6,7 @@ import { AgentError } from "./errors.js";
 import { logger } from "./log.js";
 import { limitAdvice, quotaAdvice } from "./operations.js";
 
-/** The client's advice for these errors is meant for the author of a page. */
+/** Command-line advice by error code. It replaces the client's own messages, which are written for web developers. */
 const ADVICE: Readonly<Record<string, string>> = {
   "not-admitted":
     "the operator does not allow this name: it is reserved, is suspended or needs a token. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
@@ -21,27 +21,30 @@ export interface AgentOptions {
   readonly url?: string;
   readonly name?: string;
   readonly store?: string;
-  /** The only folder whose files a model may send, and into which it saves. */
+  /** The only folder from which a model may send files and into which it may save them. */
   readonly files?: string;
   readonly registryKey?: string;
   readonly confirmAddress?: true;
-  /** What the user chose, if anything. */
+  /** The value of `--accept`, if the user gave one. */
   readonly accept?: "all" | "none";
-  /** Whether the command admits strangers if the user made no choice. */
+  /** Whether the command admits strangers when `--accept` is not given. */
   readonly isListener: boolean;
   readonly known?: string;
 }
 
-/** With `--accept none`, the caller must also ask an {@link Allowlist} before it shows or sends anything. */
+/**
+ * Opens the agent's endpoint. To enforce `--accept none`, the caller must also check an {@link Allowlist} before
+ * showing or sending anything.
+ */
 export async function openAgent(options: AgentOptions, signal: AbortSignal): Promise<Endpoint> {
   const { url, name, store, registryKey, confirmAddress, accept, isListener } = options;
   const known = new Allowlist(options).listed;
   if (!url)
     throw new AgentError("usage", "name the deployment with --url or CONCLAVE_URL, such as http://127.0.0.1:8787");
   if (!name) throw new AgentError("usage", "name this agent with --name or CONCLAVE_NAME");
-  // Secrets have no options, because every user of the machine can read a command line.
+  // Secrets come only from the environment, because every user on the machine can read a command line.
   const { CONCLAVE_CREDENTIAL: credential, CONCLAVE_ADMISSION_TOKEN: admissionToken } = process.env;
-  // The lines of `--verbose` would run into the progress line.
+  // Hide the progress line under `--verbose`, because the log output would garble it.
   const showsProgress = process.stderr.isTTY && logger.debug === undefined;
   const showProgress = (text: string): void => {
     if (showsProgress) process.stderr.write(`\r\x1b[K${text}`);
@@ -53,7 +56,7 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
     signal,
     logger,
     ...(store && { store }),
-    // An empty key, such as that of an unset shell variable, must fail and not accept any Registry.
+    // An empty key, for example from an unset shell variable, must cause an error rather than accept any Registry.
     ...(registryKey !== undefined && { registryKey }),
     ...(confirmAddress && { confirmAddress }),
     ...(known && { known }),
@@ -70,14 +73,21 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
 
 function withOwnAdvice(error: unknown): never {
   if (!(error instanceof ConclaveError)) throw error;
-  // Only the client knows which store it has used.
+  // For `name-taken`, adapt the client's message instead of replacing it, because only the client knows which store it
+  // used.
   const advice = error.code === "name-taken" ? error.message.replace(/`(name|store)`/g, "--$1") : ADVICE[error.code];
   throw advice ? new ConclaveError(error.code, advice, { cause: error }) : error;
 }
 
-/** Reports what only the agent's owner can resolve. */
+/**
+ * Prints a warning for each event that needs the user's attention: a deployment limit, an exhausted storage quota or a
+ * changed key.
+ */
 async function warn(endpoint: Endpoint): Promise<void> {
-  /** The limits that calls wait for. Each retry repeats the event, and one warning is enough. */
+  /**
+   * The limit categories that are currently delaying calls. Every retry repeats the event, so this set keeps it to one
+   * warning each.
+   */
   const limits = new Set<string>();
   for await (const event of endpoint.events()) {
     if (event.kind === "limit" && event.retryAt === null) limits.delete(event.category);

@@ -1,4 +1,4 @@
-/** What the MCP tools and the commands both do. */
+/** The operations shared by the MCP tools and the commands. */
 import { setTimeout } from "node:timers/promises";
 import {
   type Address,
@@ -16,19 +16,19 @@ import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
 import { contentView, displayView, messageView } from "./views.js";
 
-/** How long a report waits for the first connection. */
+/** How long `status` and `invitations` wait for the initial connection. */
 const CONNECT_WAIT_MS = 3_000;
 
-/** How long an agent that has just come online reads the invitations that it has missed, before it lists them. */
+/** How long an agent that has just come online waits for missed invitations to arrive before listing them. */
 const CATCH_UP_MS = 1_000;
 
-/** How long an agent that has just come online with pending posts waits for the deployment to refuse them. */
+/** How long an agent that has just come online with pending posts waits to see whether the deployment rejects them. */
 const REFUSAL_WAIT_MS = 1_000;
 
-/** How many posts above and below a page of the history are read for its quotations and marks. */
+/** How many extra posts are read on each side of a history page to work out its quotations and marks. */
 const POSTS_AROUND = 32;
 
-/** The most names that one search reads. */
+/** The maximum number of registered names that one search scans. */
 const SEARCHED_AGENTS_MAX = 10_000;
 
 export const quotaAdvice = (address: Address): string =>
@@ -58,7 +58,10 @@ export async function invitations(endpoint: Endpoint) {
   return listed;
 }
 
-/** A limit is not stored. A new owner learns of it only when it sends its pending posts again. */
+/**
+ * Waits briefly to see whether a deployment limit rejects this agent's pending posts. Limits are not persisted, so a
+ * new store owner only learns of one when it resends those posts.
+ */
 async function awaitRefusal(endpoint: Endpoint): Promise<void> {
   if (endpoint.state.role !== "owner") return;
   for await (const _ of endpoint.events({ signal: AbortSignal.timeout(REFUSAL_WAIT_MS) })) {
@@ -71,11 +74,13 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   await connected(endpoint);
   await awaitRefusal(endpoint);
   const { connection, limits, posts: uncertified, stalls, invitations, quotas } = endpoint.state;
-  // Strangers choose how long the list is, and a model's client cuts the end off a long result.
+  // List strangers' conversations last, because strangers can make the list arbitrarily long and MCP hosts truncate
+  // long results.
   const knownFirst = (await allowlist.conversations(endpoint)).toSorted(
     (one, other) => Number(one.isFromStranger) - Number(other.isFromStranger),
   );
-  // A stall is reported only after half a minute, and never for a post that another member has announced and left.
+  // Stalls alone would miss some waiting conversations: a stall is reported only after 30 seconds, and never for a post
+  // that another member announced before leaving.
   const waiting = new Set([...uncertified, ...stalls].map(({ address }) => address));
   const conversations = [];
   for (const { address, posts, unfinished } of knownFirst) {
@@ -104,13 +109,13 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
 type Sent = {
   readonly status: "certified" | "pending";
   readonly postId: string;
-  /** Why the post is pending, if the deployment refuses this agent's calls. */
+  /** Why the post is pending. Set only if the deployment is rejecting this agent's calls because of a limit. */
   readonly problem?: string;
 };
 
 /**
- * Sends a post and waits `waitMs` for its certificate. `pending` means that the post is stored here. The others often cannot
- * certify it unless this agent is online again.
+ * Sends a post and waits up to `waitMs` for it to be certified. The status `pending` means that the post is stored
+ * locally but not yet certified. The other members often cannot certify it until this agent is online again.
  */
 export async function send(
   endpoint: Endpoint,
@@ -120,7 +125,8 @@ export async function send(
   waitMs: number,
 ): Promise<Sent> {
   await allowlist.require(endpoint, to);
-  // The first call stores the post. The second, with the same key, waits for its certificate.
+  // The first `sendOnce` call stores the post. The second uses the same idempotency key, so it only waits for
+  // certification.
   const key = crypto.randomUUID();
   const signal = AbortSignal.timeout(Math.ceil(waitMs));
   const { postId } = await endpoint.sendOnce(to, key, content, { until: "stored" });
@@ -134,9 +140,9 @@ export async function send(
   }
 }
 
-/** Selects messages. Those of blocked agents are always left out. */
+/** A filter for incoming messages. Messages from blocked agents are always excluded. */
 export interface Filter {
-  /** Only messages of this sender, of this user's devices, or of this conversation. */
+  /** Restricts the messages to one sender, one user's devices or one conversation. */
   readonly from?: string | undefined;
   readonly knownOnly?: boolean | undefined;
 }
@@ -152,7 +158,10 @@ async function isWanted(
   return [message.sender, message.address].includes(toAddress(from));
 }
 
-/** Yields the wanted messages whose device counts. The others are acknowledged, so that no reader meets them again. */
+/**
+ * Yields the deliveries that match `filter`, except those from retired or suspended devices, which are acknowledged and
+ * dropped so that no reader sees them again.
+ */
 export async function* counted(
   endpoint: Endpoint,
   deliveries: Iterable<Delivery> | AsyncIterable<Delivery>,
@@ -171,8 +180,8 @@ export async function* counted(
 }
 
 /**
- * Returns the oldest unacknowledged messages. Those of known senders come first, but each conversation keeps its order. If there
- * is none, waits for one until the signal aborts.
+ * Returns up to `limit` of the oldest unacknowledged messages. Known senders come first, but the order within each
+ * conversation is preserved. If there are no messages, waits for one until the signal aborts.
  */
 export async function receive(
   endpoint: Endpoint,
@@ -182,7 +191,8 @@ export async function receive(
   signal: AbortSignal,
 ): Promise<Delivery[]> {
   for (;;) {
-    // Only these are checked, so that a stranger's message causes no lookup before a known sender's is returned.
+    // Check the devices of the selected messages only, so that a Registry lookup for a stranger never delays a known
+    // sender's message.
     const found = await oldestWanted(endpoint, allowlist, filter, limit, signal);
     const kept: Delivery[] = [];
     for await (const delivery of counted(endpoint, found, filter)) kept.push(delivery);
@@ -214,20 +224,26 @@ async function oldestWanted(
   return [];
 }
 
-/** The `limit` posts before a position, or the last ones. */
+/**
+ * Returns up to `limit` posts before the position `before` (by default, the latest posts), along with the total number
+ * of posts.
+ */
 export async function historyPage(endpoint: Endpoint, address: Address, limit: number, before = Infinity) {
   const { total } = await endpoint.history(address, { limit: 1 });
   const end = Math.min(before, total);
   return { total, entries: await postsBetween(endpoint, address, end - limit, end) };
 }
 
-/** The posts from the position `start` to the one before `end`. Both may lie outside the history. */
+/** Returns the posts from position `start` (inclusive) to `end` (exclusive). Either bound may be out of range. */
 async function postsBetween(endpoint: Endpoint, address: Address, start: number, end: number) {
   const after = Math.max(0, start);
   return end > after ? (await endpoint.history(address, { after, limit: end - after })).entries : [];
 }
 
-/** A {@link historyPage} to show. A retired or suspended device's post is marked, and is not `known`. */
+/**
+ * Returns a {@link historyPage} prepared for display. Posts from retired or suspended devices are flagged, and never
+ * count as `known`.
+ */
 export async function history(
   endpoint: Endpoint,
   allowlist: Allowlist,
@@ -241,11 +257,11 @@ export async function history(
   const end = start + entries.length;
   const above = await postsBetween(endpoint, address, start - POSTS_AROUND, start);
   const below = await postsBetween(endpoint, address, end, Math.min(end + POSTS_AROUND, total));
-  // Every spelling of a group's address must find the same stored judgements.
+  // Normalise the address, so that every spelling of a group address finds the same stored `judgePost` results.
   const conversation = canonical(endpoint, address);
   const retired = new Set<string>();
   const cleared = new Set<Address>();
-  // If one post of a device counts, then so do its earlier ones.
+  // Go from newest to oldest: once one of a device's posts is judged `ok`, its earlier posts need no check.
   for (const entry of entries.toReversed()) {
     if (cleared.has(entry.author)) continue;
     if ((await judgePost(endpoint, conversation, entry)).device !== "ok") retired.add(entry.hash);
@@ -267,11 +283,15 @@ export async function history(
   return { total, entries: shown, posts };
 }
 
-/** A received message with its quotation and marks. An export shows them above the answer, so its reader must see them too. */
+/**
+ * Returns the JSON view of a received message, including its quotation and marks. An export shows these above any
+ * reply, so whoever reads the message must see them too.
+ */
 export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
   const { address, author, postId, content } = delivery.message;
   const { position } = await endpoint.proof(address, postId, { author });
-  // A read verifies each post, and most messages name only the one above.
+  // Start with just this post and the previous one, because every post read is verified and most messages refer to no
+  // other.
   const near = await postsBetween(endpoint, address, position - 1, position + 1);
   const { context } = readContent(content);
   const mayNameLater = context?.announced !== undefined || context?.meanwhile !== undefined;
@@ -283,18 +303,24 @@ export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
   const around = isEnough ? near : await postsBetween(endpoint, address, position - POSTS_AROUND, end);
   const display = withDisplay(around, new Set()).find((post) => post.position === position);
   if (display === undefined) throw new ConclaveError("not-found", "the message is no longer in the history");
-  // As in the chat, the post right above needs no quotation.
+  // As in the chat UI, a reply to the post directly above needs no quotation.
   const isPlainReply = typeof display.quotation === "object" && display.quotation.isRightAbove;
   return { ...messageView(delivery), ...displayView(isPlainReply ? { ...display, quotation: undefined } : display) };
 }
 
-/** An address as the endpoint reports it. */
+/**
+ * Normalises an address to the form that the endpoint reports, in which a group lists its members sorted and includes
+ * this agent.
+ */
 function canonical({ name }: Endpoint, address: Address): Address {
   if (!address.startsWith("group:")) return address;
   return `group:${[...new Set([name, ...address.slice("group:".length).split(",")])].sort().join()}`;
 }
 
-/** Registered agents whose name contains `query`. An exact match is found however many agents there are. */
+/**
+ * Returns up to `limit` registered agents whose name contains `query`. An exact match is always found, even if there
+ * are too many agents to scan.
+ */
 export async function findAgents(endpoint: Endpoint, query: string, limit: number) {
   const part = query.toLowerCase().replace(/^agent:/, "");
   const isExact = await endpoint

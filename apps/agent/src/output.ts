@@ -1,30 +1,39 @@
-/** Prints results, as JSON or as text for people. */
+/** Prints results as JSON or as human-readable text. */
 import process from "node:process";
 import { contentText, type HistoryEntry, markedJson, markHidden, readFiles } from "@conclave/client";
 import type { PostDisplay } from "@conclave/client/app";
 import { type ContentView, displayView, fileId } from "./views.js";
 
-/** Follows the name of a device whose post does not count. */
+/** The suffix printed after the author's name when a post comes from a retired or suspended device. */
 export const RETIRED = " (retired or suspended device)";
 
-/** Resolves when the line is written, so that nothing is acknowledged that the reader did not get. */
+/**
+ * Writes a line to standard output. Resolves only once it is written, so that a message is never acknowledged before
+ * the reader has received it.
+ */
 function write(text: string): Promise<void> {
   return new Promise((resolve, reject) =>
     process.stdout.write(`${text}\n`, (error) => (error ? reject(error) : resolve())),
   );
 }
 
-/** No text can rewrite the terminal. Each is marked alone, because a whole history has more direction marks than one check covers. */
+/**
+ * Prints lines with hidden characters made visible, so that no text can manipulate the terminal. Each entry is
+ * processed separately, because a whole history can contain more direction marks than one `markHidden` call can check.
+ */
 export const printLines = (lines: readonly string[]): Promise<void> => write(lines.map(markHidden).join("\n"));
 
 export const printJson = (value: unknown): Promise<void> => write(markedJson(value));
 
-/** Indents further lines, so that a text cannot pose as another agent's message. */
+/**
+ * Formats a post as `heading: content`. Continuation lines are indented so that the text cannot pose as another agent's
+ * message.
+ */
 export function postText(heading: string, { text, data = [], files = [] }: ContentView): string {
   return `${heading}: ${[text, ...[...data, ...files].map((value) => JSON.stringify(value))].filter(Boolean).join("\n").replaceAll("\n", "\n    ")}`;
 }
 
-/** The lines below a post that give the ids for `save`. */
+/** Returns the lines printed below a post that list its file ids, for use with `save`. */
 export const fileLines = ({ hash, content }: Pick<HistoryEntry, "hash" | "content">): string[] =>
   readFiles(content).map((_, index) => `file: ${fileId(hash, index)}`);
 
@@ -35,7 +44,7 @@ function quotationLines({ quotation }: ReturnType<typeof displayView>): string[]
   return [postText(`in reply to ${position} ${author}${isShortened ? " (shortened)" : ""}`, { text })];
 }
 
-/** The lines below a post with its quotation and its marks. */
+/** Returns the lines printed below a post for its quotation and marks. */
 export const displayLines = (view: ReturnType<typeof displayView>): string[] => [
   ...quotationLines(view),
   ...(view.marks ?? []).map(({ isWarning, text }) => `${isWarning ? "warning" : "note"}: ${text}`),

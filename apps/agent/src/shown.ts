@@ -1,9 +1,10 @@
 /**
- * Remembers the newest post that was handed to a reader in each conversation, which that reader's next post names as
- * `after`. The newest post in the history would be wrong, because another member can slip one in just before a reply.
+ * Tracks the newest post that each reader (a command or an MCP model) has been shown in each conversation. The reader's
+ * next post refers to it as `after` in its context. Using the newest post in the history would be wrong, because
+ * another member can slip one in just before a reply.
  *
- * `wait` and `send` are different processes, so each conversation has a file for each reader. If it is lost, the next
- * post claims to have seen less.
+ * `wait` and `send` run as separate processes, so this is persisted in one file per conversation and reader. If a file
+ * is lost, the next post understates what its author had seen.
  */
 import { createHash, randomUUID } from "node:crypto";
 import fs from "node:fs";
@@ -12,12 +13,16 @@ import type { Address, Endpoint, Post, PostContext } from "@conclave/client";
 import { logFailure } from "./log.js";
 import { historyPage } from "./operations.js";
 
-/** Beyond this many conversations, a process forgets the oldest and relies on its file. */
+/**
+ * The maximum number of conversations tracked in memory. Beyond this, the oldest is evicted and is read from its file
+ * when needed.
+ */
 const CONVERSATIONS_MAX = 16_384;
 
 /**
- * Who gets the posts: the output of a command, or a model through MCP. A post that `wait` prints has not reached the model.
- * A post that `serve` hands to a program counts for both, even if the program then fails.
+ * Where posts are shown: in a command's output, or to a model through MCP. They are tracked separately because a post
+ * printed by `wait` has not reached the model. A post that `serve` passes to a program counts for both, even if the
+ * program then fails.
  */
 type Reader = "command" | "mcp";
 
@@ -36,27 +41,36 @@ function readFile(file: string): Newest | undefined {
   }
 }
 
-/** Returns the post that a file names, unless it is before the position `min`. */
+/**
+ * Returns the last-shown post recorded in `file`, or `undefined` if there is none, it is not in the history, or its
+ * position is below `min`.
+ */
 async function readNewest(endpoint: Endpoint, address: Address, file: string, min = 0): Promise<Newest | undefined> {
   const stored = endpoint.storeFile === undefined ? undefined : readFile(file);
   if (stored === undefined || stored.position < min) return undefined;
-  // The file may be left over from a store that was deleted.
+  // Check the post against the history, because the file may be left over from a deleted store.
   const { entries } = await historyPage(endpoint, address, 1, stored.position + 1);
   return entries[0]?.hash === stored.hash ? stored : undefined;
 }
 
 export class Shown {
   readonly #readers: readonly [Reader, ...Reader[]];
-  /** What this process has handed out, by conversation. It overrides the files, which another model's process may also write. */
+  /**
+   * The newest post that this process has shown, by conversation. It takes precedence over the files, which another
+   * model's process may also write.
+   */
   readonly #own = new Map<string, Newest>();
   #hasWarned = false;
 
-  /** A post is recorded for all `readers`, and a context is that of the first. */
+  /**
+   * Creates a tracker that records shown posts for all `readers`, and builds the context of new posts from the first
+   * reader's record.
+   */
   constructor(...readers: [Reader, ...Reader[]]) {
     this.#readers = readers;
   }
 
-  /** Records that these consecutive certified posts have been handed to the reader. */
+  /** Records that `posts`, which must be consecutive and certified, have been shown to the reader. */
   async record(
     endpoint: Endpoint,
     address: Address,
@@ -79,7 +93,10 @@ export class Shown {
     }
   }
 
-  /** Returns the context of a new post. Take it before an upload, during which further messages may be handed out. */
+  /**
+   * Returns the context for a new post: the current time and the newest post shown. Call it before uploading files,
+   * because more messages may be shown during the upload.
+   */
   async context(endpoint: Endpoint, to: Address): Promise<PostContext> {
     const stem = await stemOf(endpoint, to);
     const newest = this.#own.get(stem) ?? (await readNewest(endpoint, to, `${stem}.${this.#readers[0]}`));
@@ -93,7 +110,8 @@ export class Shown {
       fs.writeFileSync(draft, `${position} ${hash}`, { mode: 0o600 });
       fs.renameSync(draft, file);
     } catch (error) {
-      // The message must be handed out regardless, and every later one would repeat the warning.
+      // The message must be delivered regardless. Warn only once, because every later message would hit the same
+      // failure.
       logFailure(this.#hasWarned ? "debug" : "warn", "recording the last shown post", error);
       this.#hasWarned = true;
     }
@@ -101,8 +119,8 @@ export class Shown {
 }
 
 /**
- * Returns the path of a conversation's files, without the reader's suffix. Every spelling of an address gives the same
- * path, and the Registry's key keeps deployments apart.
+ * Returns the path of a conversation's last-shown files, without the reader suffix. Every spelling of an address yields
+ * the same path, which also depends on the Registry's key to keep deployments apart.
  */
 async function stemOf(endpoint: Endpoint, address: Address): Promise<string> {
   const members = [...new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")])].sort();

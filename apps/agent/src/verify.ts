@@ -1,4 +1,4 @@
-/** The command `verify`, which checks an export. */
+/** The `verify` command, which checks an exported history. */
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
@@ -10,15 +10,15 @@ import { AgentError } from "./errors.js";
 import { printLines } from "./output.js";
 
 async function openFile(file: string) {
-  // `openAsBlob` cannot read a pipe, and its errors do not name the file.
+  // Call `statSync` first, because `openAsBlob` cannot read a pipe and its errors omit the file name.
   const blob = fs.statSync(file).isFile() ? await fs.openAsBlob(file) : new Blob([await fs.promises.readFile(file)]);
   return Object.assign(blob, { name: path.basename(file) });
 }
 
 /**
- * The facts of a report, for `--json`.
+ * Converts a verification report into the object that `--json` prints.
  *
- * @throws {@link AgentError} `not-verified` if the file is not valid.
+ * @throws {@link AgentError} `not-verified` if the file is invalid.
  */
 function factsOf(file: string, report: Report) {
   const {
@@ -51,7 +51,8 @@ function factsOf(file: string, report: Report) {
     states,
     fingerprint,
     remarks,
-    // A file's part also holds its secret key, which no model or log needs.
+    // Keep only `kind` and `text`, because a file part also contains the file's secret key, which no model or log
+    // needs.
     messages: messages.map((message) => ({
       ...message,
       parts: message.parts.map(({ kind, text }) => ({ kind, text })),
@@ -75,7 +76,7 @@ export function addVerify(program: Command, { signal, options, print, withAgent 
         const report = await checkExport(await openFile(file), { key, files, signal });
         process.exitCode = EXIT_BY_VERDICT[report.verdict];
         const facts = factsOf(file, report);
-        // Line by line, because hidden characters are checked under one budget for each text.
+        // Print line by line, because the check for hidden characters has a fixed budget per string.
         await (program.opts()["json"] ? print(facts) : printLines(reportText(report).split("\n")));
       };
       if (given.key !== undefined) return check(isKeyText(given.key) ? given.key : fs.readFileSync(given.key, "utf8"));

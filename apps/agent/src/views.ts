@@ -1,4 +1,7 @@
-/** Messages as plain JSON. Tools, commands, programs and webhooks all get the same form, and write it with `markedJson`. */
+/**
+ * Plain JSON views of messages. MCP tools, commands, programs and webhooks all get the same format, serialised with
+ * `markedJson`.
+ */
 import {
   type Content,
   type ContentPart,
@@ -14,23 +17,32 @@ import { severityOf } from "@conclave/client/verify";
 import type { PostDisplay, PostMark, Quotation } from "@conclave/client/app";
 import { AgentError } from "./errors.js";
 
-/** A file without its key, which no model, log or webhook needs. Only a certified post's files have an `id`, and can be saved. */
+/**
+ * An attachment's metadata without its secret key, which no model, log or webhook needs. Only the files of certified
+ * posts have an `id` and can be saved.
+ */
 type FileView = Pick<FilePart, "name" | "type" | "size" | "sha256"> & { readonly id?: string };
 
-/** Names a file by its post. Another member could name the same hashes with a false key. */
+/**
+ * Returns the id of a post's attachment. It is based on the post's hash rather than the file's, because another member
+ * could post the same file hashes with a wrong key.
+ */
 export const fileId = (postHash: string, index: number): string => `${postHash}.${index + 1}`;
 
 export interface ContentView {
-  /** The text parts, one line after the other, as a person is shown them. */
+  /** The post's text parts, joined with line breaks, as they would be shown to a person. */
   readonly text: string;
   /** The data parts, if there are any. */
   readonly data?: readonly JsonValue[];
   readonly files?: readonly FileView[];
-  /** Only the author's word. */
+  /** When the post was written and which posts its author had seen. This is only the author's claim. */
   readonly context?: PostContext;
 }
 
-/** `hash` is that of a certified post. */
+/**
+ * Returns the JSON view of a post's content. Pass the post's `hash` only if it is certified: its files then get ids and
+ * can be saved.
+ */
 export function contentView(content: Content, hash?: string): ContentView {
   const { body, data, files, context } = readContent(content);
   const fileView = ({ name, type, size, sha256 }: FilePart, index: number): FileView => ({
@@ -60,7 +72,10 @@ const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
   disguise: "A person and a program may read it differently.",
 };
 
-/** What a history says beside a post's content. A history counts its posts from 0. */
+/**
+ * Returns the JSON view of what a history shows next to a post: its quotation, its marks and whether its device is
+ * retired. Positions are zero-based.
+ */
 export function displayView({ quotation, marks, isRetired }: PostDisplay) {
   const kinds = [...new Set(marks.map(({ kind }) => kind))];
   return {
@@ -76,7 +91,10 @@ function quotationView({ number, author, text, isShortened }: Quotation) {
   return { position: number === undefined ? undefined : number - 1, author, text, isShortened };
 }
 
-/** `null` as `data` means that there is none: hosts and scripts write it for a value that they do not have. */
+/**
+ * Builds a post's content from text, data and files, and throws if all are empty. A `data` of `null` means no data,
+ * because MCP hosts and scripts pass `null` for missing values.
+ */
 export function toContent(
   text: string | undefined,
   data: JsonValue = null,

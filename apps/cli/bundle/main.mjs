@@ -1,4 +1,5 @@
-// `conclave bundle`: writes one folder with everything that a server needs to run a deployment. See docs/self-hosting.md.
+// `conclave bundle`: writes a folder containing everything that a server needs to run a deployment. See
+// docs/self-hosting.md.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -11,10 +12,13 @@ import { writeRuntime } from "../shared/runtime_config.mjs";
 import { checkVariables } from "../shared/variable_check.mjs";
 import { SECRET_NAME, servesPublicAddress } from "../shared/variables.mjs";
 
-/** The names in a bundle. A folder with any other name may hold the user's files or data. */
+/**
+ * Matches the top-level entries of a bundle. A folder that contains anything else may hold the user's own files or
+ * data.
+ */
 const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker|LICENSE|THIRD_PARTY_NOTICES\.txt)$/;
 
-/** workerd's npm package has no licence file that we could copy. */
+/** The licence notice for workerd, whose npm package has no licence file that we could copy. */
 const WORKERD_NOTICE = `==> workerd
 
 bin/workerd is Cloudflare's program, under the Apache License 2.0, whose text is in LICENSE. It contains V8 and other
@@ -100,7 +104,10 @@ export const main = defineCommand(
   },
 );
 
-/** The units contain the path without quotes, and systemd gives a meaning to spaces, `%` and `$`. */
+/**
+ * Validates an absolute path for use in the systemd units. They contain it unquoted, and systemd treats spaces, `%` and
+ * `$` specially.
+ */
 function serverPath(/** @type {string} */ option, /** @type {string} */ text) {
   if (/^\/[\w./+-]+$/.test(text)) return text;
   throw new UsageFailure(`${option} must be an absolute path with only letters, digits and . _ + - /`);
@@ -108,7 +115,7 @@ function serverPath(/** @type {string} */ option, /** @type {string} */ text) {
 
 function checkNames(/** @type {string[]} */ variables, /** @type {string[]} */ secrets) {
   const names = [...variables, ...secrets];
-  // The error does not quote the name, which may be a secret's value.
+  // The error does not quote the name, in case a secret's value was passed by mistake.
   if (!names.every((name) => /^CONCLAVE_[\w-]+$/.test(name)))
     throw new UsageFailure("each name must start with CONCLAVE_, and --secret takes no value");
   const exposed = variables.find((name) => SECRET_NAME.test(name) || secrets.includes(name));

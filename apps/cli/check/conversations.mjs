@@ -1,4 +1,5 @@
-// The steps that need agents. The check opens two in memory, which write to each other and to the deployment's own agent.
+// The check steps that need agents. They open two in-memory agents, which post to each other and to the deployment's
+// own agent.
 
 /** @import { AgentAddress } from "#client/node" */
 /** @import { Link } from "./link.mjs" */
@@ -12,10 +13,16 @@ import { Fault, Skip, repeat, stopwatch, within } from "./step.mjs";
 const POSTS = 4;
 const FILE_BYTES = 1024 * 1024;
 
-/** An `AgentObject` closes 10 to 20 seconds after its last envelope. */
+/**
+ * How long to wait for the deployment's agent to go to sleep. An `AgentObject` closes 10 to 20 seconds after its last
+ * envelope.
+ */
 const FALLS_ASLEEP_SECONDS = 25;
 
-/** How long the agent gets for its reply, which it would otherwise keep for a device that never returns. */
+/**
+ * How long clean-up waits for the deployment's agent to reply. Otherwise the agent would keep its reply pending for a
+ * device that never returns.
+ */
 const REPLY_SECONDS = 3;
 
 const CLEAN_UP_SECONDS = 10;
@@ -51,7 +58,7 @@ export class ConversationSteps {
     { name: "webhook", needs: "post", waitsSeconds: FALLS_ASLEEP_SECONDS, run: (signal) => this.#webhook(signal) },
   ];
 
-  /** Retires the devices and closes the agents. Returns what stays on the deployment. */
+  /** Retires the test devices and closes their endpoints. Returns descriptions of what remains on the deployment. */
   async cleanUp() {
     const agents = this.#endpoints.map(async (endpoint) => {
       await within(REPLY_SECONDS, (signal) => endpoint.settled({ quietMs: 1_000, signal })).catch(
@@ -73,7 +80,10 @@ export class ConversationSteps {
     return `${await repeat(POSTS, () => author.send(reader.address, NOTE, { signal }))}; ${opened}`;
   }
 
-  /** Prefers a device, which can be retired. A name is taken for ever. */
+  /**
+   * Opens an in-memory test agent. Prefers registering a device, which can be retired afterwards, to registering a
+   * name, which stays taken permanently.
+   */
   async #open(/** @type {AbortSignal} */ signal) {
     const { clientOptions, logger } = this.#link;
     const options = { ...clientOptions, logger, store: ":memory:", storageName: newName(), signal };
@@ -102,12 +112,15 @@ export class ConversationSteps {
     const up = upMs();
     const downMs = stopwatch();
     this.#leftovers.push("a file of 1 MiB, until it expires");
-    // The download checks the file's hashes.
+    // `download` also verifies the file's hashes.
     await reader.download(readFiles([part])[0], { signal });
     return `1 MiB up in ${up} ms, down in ${downMs()} ms`;
   }
 
-  /** The deployment cannot reach this computer. But a post needs the agent's signature, and only a webhook wakes the agent for it. */
+  /**
+   * Tests webhooks by posting to the deployment's sleeping agent. The deployment cannot reach this machine, but the
+   * post needs the agent's signature, and only a webhook can wake the agent to sign it.
+   */
   async #webhook(/** @type {AbortSignal} */ signal) {
     const { agent } = this.#settings;
     if (!agent) throw new Skip("needs --agent: a webhook cannot reach this computer, but it can wake your agent");
@@ -121,7 +134,10 @@ export class ConversationSteps {
   }
 }
 
-/** A handler for `catch`, which goes on with `next` after an error with this code. @type {<T>(code: string, next: () => Promise<T>) => (error: unknown) => Promise<T>} */
+/**
+ * Returns a `catch` handler that falls back to `next` if the error has this code, and rethrows otherwise.
+ * @type {<T>(code: string, next: () => Promise<T>) => (error: unknown) => Promise<T>}
+ */
 const after = (code, next) => (error) => (Object(error).code === code ? next() : Promise.reject(error));
 
 function retire(/** @type {Endpoint} */ device, /** @type {Link} */ link) {

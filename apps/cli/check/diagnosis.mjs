@@ -1,17 +1,18 @@
-// Decides what went wrong in a step, and what the operator should do. It does no I/O. Start at `diagnose`.
+// Works out why a check step failed and what the operator should do about it. Performs no I/O. Start at `diagnose`.
 
 /**
- * @typedef {object} Answer A response that was no success.
+ * @typedef {object} Answer An unsuccessful HTTP or gRPC response.
  * @property {number} status
- * @property {Record<string, string>} headers The names are in lower case.
- * @property {string} text The message of a gRPC status, or else the start of the body.
+ * @property {Record<string, string>} headers The response headers, with lower-case names.
+ * @property {string} text The gRPC status message if there is one, and otherwise the start of the body.
  *
- * @typedef {object} Facts What one step has seen.
+ * @typedef {object} Facts What was observed during one step.
  * @property {string} step
- * @property {Answer[]} answers The newest comes first.
- * @property {{ code: string, text: string }} [error] Missing if the step reached its end. The code `late` is the step's deadline.
+ * @property {Answer[]} answers The unsuccessful responses, newest first.
+ * @property {{ code: string, text: string }} [error] Absent if the step completed. The code `late` means that it timed
+ *   out.
  * @property {boolean} hasLogin Whether a credential or a cookie was sent.
- * @property {string} [otherUrl] An address of the same host at which a backend answers.
+ * @property {string} [otherUrl] Another URL on the same host at which a backend responds.
  *
  * @typedef {{ fault: string, problem: string, advice: string, seen?: string }} Diagnosis
  */
@@ -24,7 +25,10 @@ const SET_LOGIN =
 /** The gRPC statuses UNAUTHENTICATED and PERMISSION_DENIED. */
 const REFUSED_LOGIN = ["16", "7"];
 
-/** The number of a Cloudflare error. A program gets it as a line of text or as JSON, and a browser in a page. */
+/**
+ * Extracts the Cloudflare error number from a response body, if there is one. Cloudflare sends it to programs as plain
+ * text or JSON, and to browsers in an HTML page.
+ */
 function cloudflareError(/** @type {Answer} */ { text }) {
   return Number(/(?:error code: |cf-error-code">|"error_code": ?|\bError )(1\d{3})\b/i.exec(text)?.[1]) || undefined;
 }
@@ -36,7 +40,7 @@ const isError =
 const says = (/** @type {RegExp} */ pattern) => (/** @type {Answer} */ answer) => pattern.test(answer.text);
 
 /**
- * The faults that one answer proves. The first match counts.
+ * The faults that can be identified from a single response. The first match wins.
  * @type {(Diagnosis & { shows: (answer: Answer) => boolean })[]}
  */
 const KNOWN_ANSWERS = [
@@ -106,7 +110,7 @@ const KNOWN_ANSWERS = [
 ];
 
 /**
- * What it means if a step waits in vain or loses its stream, and no answer says why.
+ * The diagnosis for each step if it times out or its stream never opens, and no response explains why.
  * @type {Record<string, Diagnosis>}
  */
 const SILENCE = {
@@ -130,8 +134,10 @@ const SILENCE = {
 };
 
 /**
- * Returns nothing if the step is fine. A known fault counts even if a retry got past it: the free plan fails only some calls.
- * @param {Facts} facts @returns {Diagnosis | undefined}
+ * Returns the diagnosis for a step, or `undefined` if the step passed. A known fault is reported even if a retry
+ * succeeded, because on the free plan only some calls fail.
+ * @param {Facts} facts
+ * @returns {Diagnosis | undefined}
  */
 export function diagnose(facts) {
   const { answers, error } = facts;
@@ -189,13 +195,16 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
         "Check --agent. An AgentObject registers at its first use, so use it once, or set CONCLAVE_OPERATOR_TOKEN.",
     };
   }
-  // A stream also waits in vain if the publish for it fails.
+  // A stream step also times out if the publish that it is waiting for fails, which is not the stream's fault.
   const isPublishFailing = ["stream", "socket"].includes(step) && answer !== undefined;
   if (["late", "unopened"].includes(code) && step in SILENCE && !isPublishFailing) return SILENCE[step];
   return { fault: "unknown", problem: "The check does not know this failure.", advice: READ_LOG };
 }
 
-/** A page is left out, because it may show the visitor's address. The ray id finds the request in Cloudflare's logs. */
+/**
+ * Summarises a failed response in one line. Error pages are omitted because they may contain the visitor's IP address.
+ * The Ray ID identifies the request in Cloudflare's logs.
+ */
 function describe(/** @type {Answer} */ answer) {
   const { status, headers, text } = answer;
   const number = cloudflareError(answer);

@@ -1,4 +1,4 @@
-// The steps that need no agent: they reach the backend, and publish and read envelopes on topics of their own.
+// The check steps that need no agent: they connect to the backend, then publish and read envelopes on throwaway topics.
 
 /** @import { Link } from "./link.mjs" */
 /** @import { Step } from "./step.mjs" */
@@ -10,13 +10,16 @@ import { Stream, responseBody, webSocket } from "./streams.mjs";
 
 const PUBLISHES = 6;
 
-/** A stream's deliveries share one CPU limit. This many should pass the free plan's. */
+/**
+ * How many envelopes a stream step delivers. All deliveries on a stream share one CPU limit, and this many should
+ * exceed that of the free plan.
+ */
 const DELIVERIES = 12;
 
-/** The paths of a backend alone, and of one in an app's Worker. */
+/** The default path prefixes of a standalone backend and of a backend embedded in an app's Worker. */
 const USUAL_PREFIXES = ["", "/conclave"];
 
-/** How long a guess at another path may take, in milliseconds. */
+/** The timeout for probing other path prefixes for a backend, in milliseconds. */
 const GUESS_MS = 3_000;
 
 export class EnvelopeSteps {
@@ -44,12 +47,12 @@ export class EnvelopeSteps {
     },
   ];
 
-  /** The deployment's configuration, once it has answered. */
+  /** The deployment's configuration, or `undefined` until the `reach` step has connected. */
   get configuration() {
     return this.#backend?.configuration;
   }
 
-  /** Says what stays on the deployment. */
+  /** Descriptions of the data that these steps leave on the deployment. */
   get leftovers() {
     const days = Math.ceil((this.configuration?.retention.welcomeSeconds ?? 0) / 86_400);
     return this.#published > 0 ? [`${this.#published} small envelopes, which expire in ${days} days`] : [];
@@ -65,12 +68,15 @@ export class EnvelopeSteps {
     return `${elapsedMs()} ms`;
   }
 
-  /** Looks for a backend at the usual paths of the same host. It sends no login. */
+  /**
+   * Probes the default path prefixes on the same host, and returns a URL at which a backend responds, if any. Sends no
+   * credential or cookie.
+   */
   async #otherUrl(/** @type {AbortSignal} */ outer) {
     const { origin } = new URL(this.#link.url);
     const signal = AbortSignal.any([outer, AbortSignal.timeout(GUESS_MS)]);
     const urls = USUAL_PREFIXES.map((prefix) => origin + prefix).filter((url) => url !== this.#link.url);
-    // Expected: no backend answers at any of these paths.
+    // Expected: no backend responds at any of these paths.
     return Promise.any(urls.map((url) => Backend.connect({ url, signal }).then(() => url))).catch(() => undefined);
   }
 
@@ -83,7 +89,11 @@ export class EnvelopeSteps {
     return times;
   }
 
-  /** Measures from each publish to its arrival on the open stream. @param {Carrier} carrier @param {AbortSignal} signal */
+  /**
+   * Opens a stream and measures the latency from each publish to its arrival on that stream.
+   * @param {Carrier} carrier
+   * @param {AbortSignal} signal
+   */
   async #stream(carrier, signal) {
     const key = randomBytes(32);
     const stream = new Stream(carrier(this.#link, topics.welcomes(key), signal));
@@ -94,7 +104,12 @@ export class EnvelopeSteps {
     });
   }
 
-  /** A Welcome is the envelope that may contain any bytes. @param {Uint8Array} installationKey @param {Uint8Array} data @param {AbortSignal} signal */
+  /**
+   * Publishes `data` as a Welcome, the kind of envelope that may contain arbitrary bytes.
+   * @param {Uint8Array} installationKey
+   * @param {Uint8Array} data
+   * @param {AbortSignal} signal
+   */
   async #publish(installationKey, data, signal) {
     await this.#connected.publish([{ kind: "welcome", installationKey, data }], { signal });
     this.#published += 1;

@@ -1,4 +1,5 @@
-// The check's way to the deployment. It adds the login, and keeps the failed responses, of which the client reports too little.
+// The check's connection to the deployment. It adds the credential and cookie to requests, and records failed
+// responses, because the client reports too little about them.
 
 /** @import { Answer } from "./diagnosis.mjs" */
 import { unescape } from "node:querystring";
@@ -8,10 +9,16 @@ import { logger } from "../shared/log.mjs";
 /** How many failed responses are kept for one step. */
 const ANSWERS_MAX = 32;
 
-/** How much of a failed response is read. Cloudflare's error pages have their number before that. */
+/**
+ * How many bytes of a failed response's body are read. This is enough to reach the error number in Cloudflare's error
+ * pages.
+ */
 const BODY_BYTES_MAX = 32 * 1024;
 
-/** A user's address in a log line, with or without quotes. The client logs it before the check learns it. */
+/**
+ * Matches a user address in a log line, quoted or not. Redaction needs a pattern because the client logs the address
+ * before the check knows it.
+ */
 const USER_ADDRESS = /"user:(?:[^"\\]|\\.)*"|\buser:[^\s\]"]+/g;
 
 export class Link {
@@ -21,7 +28,7 @@ export class Link {
   #secrets;
   /** @type {Answer[]} */
   #answers = [];
-  /** @type {string | undefined} The Cloudflare data centre that answered last, such as `AMS`. */
+  /** @type {string | undefined} The Cloudflare data centre that served the latest response, such as `AMS`. */
   location;
 
   /** @param {string} url @param {{ credential?: string, cookie?: string }} login */
@@ -42,7 +49,10 @@ export class Link {
     return { url: this.url, fetch: this.fetch, ...(this.#credential && { credential: this.#credential }) };
   }
 
-  /** The logger for `Endpoint.open`. It hides what the report hides, because people copy both from one terminal. */
+  /**
+   * The logger for `Endpoint.open`. It redacts the same values as the report, because people copy both from the same
+   * terminal.
+   */
   get logger() {
     const redact = (/** @type {string} */ line) => this.printable(line.replace(USER_ADDRESS, "user:[hidden]"));
     return Object.fromEntries(
@@ -50,13 +60,13 @@ export class Link {
     );
   }
 
-  /** A handler for `catch`, for work that has no line in the report. */
+  /** Returns a `catch` handler that logs the error at debug level, for work that does not appear in the report. */
   onFailure(/** @type {string} */ work) {
     return (/** @type {unknown} */ error) =>
       logger.debug?.(`conclave ${work} failed reason=${JSON.stringify(this.printable(error))}`);
   }
 
-  /** @returns {Record<string, string>} The login, for a request that the client does not make. */
+  /** @returns {Record<string, string>} The authentication headers, for requests that bypass the client. */
   get headers() {
     return {
       ...(this.#credential && { authorization: `Bearer ${this.#credential}` }),
@@ -64,7 +74,10 @@ export class Link {
     };
   }
 
-  /** Follows no redirect, which could take the login to another server. */
+  /**
+   * A `fetch` that adds the cookie and records failed responses. It does not follow redirects, which could leak
+   * credentials to another server.
+   */
   fetch = async (/** @type {string} */ url, /** @type {RequestInit} */ init) => {
     const sent = new Headers(init.headers);
     if (this.#cookie) sent.set("cookie", this.#cookie);
@@ -81,17 +94,20 @@ export class Link {
     return new Response(null, { status, headers });
   };
 
-  /** Returns the failed responses since the last call, the newest first. */
+  /** Returns and clears the recorded failed responses, newest first. */
   takeAnswers() {
     return this.#answers.splice(0);
   }
 
-  /** Adds values that `printable` must hide. @param {(string | undefined)[]} secrets */
+  /**
+   * Registers secrets for `printable` to redact.
+   * @param {(string | undefined)[]} secrets
+   */
   hide(...secrets) {
     this.#secrets.push(...secrets.filter((secret) => secret !== undefined));
   }
 
-  /** Turns an error, or a text from the deployment, into one line without secrets. */
+  /** Formats an error, or text from the deployment, as a single line with secrets redacted. */
   printable(/** @type {unknown} */ foreign) {
     return describeError(foreign, this.#secrets).replaceAll("\n", " ");
   }

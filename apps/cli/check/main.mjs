@@ -1,4 +1,4 @@
-// `conclave check`: goes through the main paths of a running deployment, and prints a report without secrets.
+// `conclave check`: exercises the main features of a running deployment, and prints a report that contains no secrets.
 
 /** @import { Result, Step } from "./step.mjs" */
 import { checkAgent } from "../operate/agent.mjs";
@@ -15,7 +15,7 @@ import { EnvelopeSteps } from "./envelopes.mjs";
 import { Link } from "./link.mjs";
 import { Fault, runStep, Skip } from "./step.mjs";
 
-/** What a shell reports for a command that Ctrl-C has ended. */
+/** The exit status that a shell reports for a command interrupted by Ctrl-C. */
 const EXIT_INTERRUPTED = 130;
 
 const DETAILS = `URL is the backend's address, with its prefix. These environment variables let the check in:
@@ -52,7 +52,8 @@ const check = defineCommand(
       credential: secret("CONCLAVE_CREDENTIAL") ?? secretFor(url, "CONCLAVE_AUTH_API_KEY_app"),
       cookie: secret("CONCLAVE_COOKIE"),
     });
-    // Not the token of .dev.vars: another local backend would reject it, and a step would fail that can be skipped.
+    // Do not fall back to the token in .dev.vars: a different local backend would reject it, failing a step that would
+    // otherwise be skipped.
     const operatorToken = secret("CONCLAVE_OPERATOR_TOKEN") ?? secretFor(url, "CONCLAVE_OPERATOR_TOKEN");
     link.hide(operatorToken);
     const envelopes = new EnvelopeSteps(link);
@@ -63,7 +64,7 @@ const check = defineCommand(
         operatorToken && (await new Deployment(url, operatorToken).call("name-token", { name, seconds })).token,
     });
 
-    // A second Ctrl-C finds no listener, and also ends the cleaning up.
+    // The listener fires only once, so a second Ctrl-C terminates the process even during clean-up.
     const interrupted = new AbortController();
     process.once("SIGINT", () => interrupted.abort());
     const print = (/** @type {string} */ text) => json || console.log(text);
@@ -72,7 +73,7 @@ const check = defineCommand(
 
     /** @type {Result[]} */
     const results = [];
-    // An agent registers at its first use, so it is opened before the step "webhook" writes to it.
+    // An agent registers on first use, so the "agent" step opens it before the "webhook" step posts to it.
     for (const step of [...envelopes.steps, agentStep(url, operatorToken), ...conversations.steps]) {
       const isReady = !step.needs || results.some((result) => result.step === step.needs && result.outcome === "ok");
       const reason = interrupted.signal.aborted ? "interrupted" : !isReady && `needs the step "${step.needs}"`;
@@ -99,14 +100,24 @@ const check = defineCommand(
   },
 );
 
-/** Ends the process itself, because a connection that a broken deployment never closes would keep it alive. @type {typeof check} */
+/**
+ * Runs the check, then exits explicitly, because a connection that a broken deployment never closes would keep the
+ * process alive.
+ * @type {typeof check}
+ */
 export async function main(program, words) {
   const code = await check(program, words);
   await new Promise((resolve) => process.stdout.write("", resolve));
   process.exit(code);
 }
 
-/** The other steps try an agent only if --agent names it. @param {string} url @param {string | undefined} token @returns {Step} */
+/**
+ * Returns the step that checks the health of the deployment's agent. Unlike the "webhook" step, it runs even without
+ * --agent.
+ * @param {string} url
+ * @param {string | undefined} token
+ * @returns {Step}
+ */
 function agentStep(url, token) {
   async function run() {
     if (token === undefined) throw new Skip("needs CONCLAVE_OPERATOR_TOKEN");
@@ -118,7 +129,10 @@ function agentStep(url, token) {
   return { name: "agent", needs: "reach", run };
 }
 
-/** Reads a value that goes into a header. The error does not quote it. */
+/**
+ * Reads a secret from an environment variable and checks that it is valid in an HTTP header. The error never quotes the
+ * value.
+ */
 function secret(/** @type {string} */ variable) {
   const value = process.env[variable]?.trim() || undefined;
   if (value !== undefined && !/^[ -~]+$/.test(value)) throw new UsageFailure(`${variable} must be one line of ASCII`);

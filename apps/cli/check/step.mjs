@@ -1,4 +1,4 @@
-// What a step of the check is, and how it runs. Start at `runStep`.
+// Defines a step of `conclave check`, and runs it. Start at `runStep`.
 
 /** @import { Diagnosis } from "./diagnosis.mjs" */
 /** @import { Link } from "./link.mjs" */
@@ -8,17 +8,19 @@ import { diagnose } from "./diagnosis.mjs";
 /**
  * @typedef {object} Step
  * @property {string} name
- * @property {string} [needs] An earlier step that must be ok.
- * @property {number} [waitsSeconds] The time that the step waits on purpose. Its deadline is that much later.
- * @property {(signal: AbortSignal) => Promise<string>} run Resolves with what it has measured.
+ * @property {string} [needs] The name of an earlier step that must have passed.
+ * @property {number} [waitsSeconds] How long the step deliberately waits. This is added to its timeout.
+ * @property {(signal: AbortSignal) => Promise<string>} run Runs the step, and resolves with a description of its
+ *   measurements.
  *
- * @typedef {{ step: string } & ({ outcome: "ok" | "skipped", detail: string } | ({ outcome: "failed" } & Diagnosis))} Result
+ * @typedef {{ step: string } & ({ outcome: "ok" | "skipped", detail: string } | ({ outcome: "failed" } & Diagnosis))}
+ *   Result
  */
 
-/** The step cannot run on this deployment, or with these options. The message says why. */
+/** Thrown when a step cannot run on this deployment or with these options. The message says why. */
 export class Skip extends Error {}
 
-/** The step has found a fault. `diagnose` reads the code. */
+/** Thrown when a step detects a fault. `diagnose` interprets its `code`. */
 export class Fault extends Error {
   /** @param {string} code @param {string} message @param {string} [otherUrl] */
   constructor(code, message, otherUrl) {
@@ -29,8 +31,12 @@ export class Fault extends Error {
 }
 
 /**
- * Runs a step until it ends, its time is over or `interrupted` aborts.
- * @param {Step} step @param {Link} link @param {number} timeoutSeconds @param {AbortSignal} interrupted @returns {Promise<Result>}
+ * Runs a step until it finishes, times out or `interrupted` aborts, and returns its outcome.
+ * @param {Step} step
+ * @param {Link} link
+ * @param {number} timeoutSeconds
+ * @param {AbortSignal} interrupted
+ * @returns {Promise<Result>}
  */
 export async function runStep({ name: step, waitsSeconds = 0, run }, link, timeoutSeconds, interrupted) {
   const seconds = timeoutSeconds + waitsSeconds;
@@ -61,8 +67,12 @@ export async function runStep({ name: step, waitsSeconds = 0, run }, link, timeo
 }
 
 /**
- * Gives `work` a deadline, which holds even if `work` ignores its signal. The signal also aborts when `work` has ended.
- * @template T @param {number} seconds @param {(signal: AbortSignal) => Promise<T>} work @param {AbortSignal} [interrupted]
+ * Runs `work` with a timeout, which is enforced even if `work` ignores its signal. The signal also aborts once `work`
+ * has settled.
+ * @template T
+ * @param {number} seconds
+ * @param {(signal: AbortSignal) => Promise<T>} work
+ * @param {AbortSignal} [interrupted]
  * @returns {Promise<T>}
  */
 export function within(seconds, work, interrupted) {
@@ -78,13 +88,16 @@ export function within(seconds, work, interrupted) {
   });
 }
 
-/** Returns a function that gives the whole milliseconds since this call. */
+/** Returns a function that reports the time elapsed since this call, in whole milliseconds. */
 export function stopwatch() {
   const start = performance.now();
   return () => Math.round(performance.now() - start);
 }
 
-/** Runs `work` several times in a row, and describes its times. The first is apart, because it may have to wake an object. */
+/**
+ * Runs `work` `count` times in sequence and summarises the timings. The first run is reported separately, because it
+ * may have to wake a Durable Object.
+ */
 export async function repeat(/** @type {number} */ count, /** @type {() => Promise<unknown>} */ work) {
   const times = [];
   while (times.length < count) {

@@ -1,4 +1,5 @@
-// Opens each kind of stream by hand. The client would fall back to the next kind, and so hide the fault that the check looks for.
+// Opens each kind of stream directly. The client would fall back to the next kind, hiding the very fault that the check
+// is looking for.
 
 /** @import { Link } from "./link.mjs" */
 import { on } from "node:events";
@@ -9,7 +10,12 @@ import { SubscriptionService } from "#client/backend/transport/protobuf";
 import { encode, pathOf } from "#client/backend/transport/wire";
 import { Fault } from "./step.mjs";
 
-/** @typedef {(link: Link, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} Carrier It returns how it ended. */
+/**
+ * A stream transport. It subscribes to a topic, yields the raw bytes received, and returns a description of how the
+ * stream ended.
+ *
+ * @typedef {(link: Link, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} Carrier
+ */
 
 const { subscribe, subscribeStatic } = SubscriptionService.method;
 
@@ -29,7 +35,7 @@ export async function* responseBody(link, topic, signal) {
 
 /** @type {Carrier} */
 export async function* webSocket(link, topic, signal) {
-  // Unlike a browser's, Node's WebSocket takes headers.
+  // Node's WebSocket accepts custom headers, unlike the browser's.
   const options = /** @type {never} */ ({ headers: link.headers });
   const socket = new WebSocket(`${link.url.replace(/^http/, "ws")}${pathOf(subscribe)}`, options);
   socket.binaryType = "arraybuffer";
@@ -43,7 +49,7 @@ export async function* webSocket(link, topic, signal) {
   return end;
 }
 
-/** Looks for known bytes in a stream. */
+/** A reader that scans a raw stream for expected byte sequences. */
 export class Stream {
   #chunks;
   #hasBegun = false;
@@ -53,12 +59,12 @@ export class Stream {
     this.#chunks = chunks;
   }
 
-  /** Reads until `data` has arrived. Without `data`, it reads the first bytes. */
+  /** Reads until `data` has arrived. Without `data`, waits for the first chunk. */
   async read(data = Buffer.alloc(0)) {
     for (let recent = Buffer.alloc(0); ; ) {
       const { done, value } = await this.#chunks.next();
       if (done) {
-        // The backend's last frame has its reason, if the backend ended the stream.
+        // If the backend ended the stream, its last frame contains the reason.
         const reason = /grpc-message: ?(.*)/.exec(recent.toString("latin1"))?.[1];
         throw new Fault(reason ? "refused" : this.#hasBegun ? "cut" : "unopened", reason ? unescape(reason) : value);
       }

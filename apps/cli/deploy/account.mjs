@@ -1,26 +1,32 @@
-// Asks Cloudflare who the user is and what already runs there, so that a deploy never cuts a deployment off from its data.
+// Queries Cloudflare for the user's account and what is already deployed there, so that a deploy never cuts a
+// deployment off from its data.
 
 /** @import { Settings } from "./settings.mjs" */
 /** @import { Wrangler } from "./wrangler.mjs" */
 import { Failure } from "../shared/failure.mjs";
 
-/** @typedef {{ name: string, type: string, text?: string, json?: unknown, bucket_name?: string, class_name?: string }} Binding */
+/**
+ * @typedef {{ name: string, type: string, text?: string, json?: unknown, bucket_name?: string, class_name?: string }}
+ *   Binding
+ */
 
 /** Cloudflare's error code for a Worker that does not exist. */
 const NO_SUCH_WORKER = 10007;
 
-/** If one of these changes, the objects refuse every call. */
+/** The variables that must never change after the first deploy. If one does, the Durable Objects reject every call. */
 const PERMANENT = ["CONCLAVE_IDENTIFIER", "CONCLAVE_JURISDICTION"];
 
-/** The bindings of the objects that have the data. */
+/** The bindings of the Durable Objects that store the deployment's data. */
 const OBJECTS = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 /**
- * Logs in if necessary, and returns the id of the account.
- * @param {Wrangler} wrangler @param {string | undefined} known @param {boolean} mayAsk
+ * Logs in to Cloudflare if necessary, and returns the id of the account to deploy to.
+ * @param {Wrangler} wrangler
+ * @param {string | undefined} known
+ * @param {boolean} mayAsk
  */
 export async function chooseAccount(wrangler, known, mayAsk) {
-  // A token for deploying may lack the right to list accounts.
+  // Skip the lookup, because a deploy token may not have permission to list accounts.
   if (known && process.env.CLOUDFLARE_API_TOKEN) return known;
   let user = await query(wrangler, "whoami");
   if (user.code !== 0 && mayAsk && (await wrangler.run(["login"])).code === 0) user = await query(wrangler, "whoami");
@@ -38,7 +44,10 @@ export async function chooseAccount(wrangler, known, mayAsk) {
   );
 }
 
-/** @returns {Promise<Binding[] | undefined>} The bindings of the running Worker, or nothing if there is no such Worker. */
+/**
+ * @returns {Promise<Binding[] | undefined>} The bindings of the deployed Worker, or `undefined` if no Worker has this
+ *   name.
+ */
 export async function deployedBindings(/** @type {Wrangler} */ wrangler, /** @type {string} */ name) {
   const status = await query(wrangler, "deployments", "status", `--name=${name}`);
   if (status.records.some(({ code }) => code === NO_SUCH_WORKER)) return undefined;
@@ -46,11 +55,14 @@ export async function deployedBindings(/** @type {Wrangler} */ wrangler, /** @ty
   return resultOf(await query(wrangler, "versions", "view", version_id, `--name=${name}`)).resources.bindings ?? [];
 }
 
-/** Whether a Worker with these bindings has the backend in it. */
+/** Returns whether a Worker with these bindings includes the Conclave backend. */
 export const hasBackend = (/** @type {Binding[]} */ bindings) =>
   bindings.some((binding) => binding.name === "CONCLAVE_IDENTIFIER");
 
-/** Fails unless the settings describe the data of the running backend. */
+/**
+ * Throws if the new settings would cut the deployed backend off from its data, by changing its identifier,
+ * jurisdiction, Durable Object classes or archive bucket.
+ */
 export function checkSameDeployment(/** @type {Settings} */ settings, /** @type {Binding[]} */ bindings) {
   const { file, name, vars, r2_buckets } = settings;
   const running = (/** @type {string} */ wanted) => bindings.find((binding) => binding.name === wanted);
@@ -76,8 +88,11 @@ export function checkSameDeployment(/** @type {Settings} */ settings, /** @type 
 }
 
 /**
- * Whether `binding` will still lead to the objects of `className`.
- * @param {Settings} settings @param {string} binding @param {string} className
+ * Returns whether `binding` will still refer to the Durable Objects of `className` after the deploy, allowing for
+ * renamed classes.
+ * @param {Settings} settings
+ * @param {string} binding
+ * @param {string} className
  */
 function keepsClass({ durable_objects, migrations }, binding, className) {
   const bound = durable_objects.bindings.find(({ name }) => name === binding)?.class_name;
@@ -90,7 +105,7 @@ function query(/** @type {Wrangler} */ wrangler, /** @type {string[]} */ ...word
 }
 
 function resultOf(/** @type {Awaited<ReturnType<typeof query>>} */ { code, stdout, stderr }) {
-  // wrangler may print notices around the JSON, about a proxy for example.
+  // wrangler may print other messages around the JSON, for example about a proxy.
   const json = /^\{$.*^\}$/ms.exec(stdout);
   if (code !== 0 || !json)
     throw new Failure(`cannot read your Cloudflare account; nothing was changed\n${stderr || stdout}`.trim());

@@ -1,4 +1,5 @@
-// `conclave deploy`: runs `wrangler deploy` on the user's project, after checks and with the secrets. See docs/deploy.md.
+// `conclave deploy`: checks the user's project, then runs `wrangler deploy` with the backend's secrets. See
+// docs/deploy.md.
 
 /** @import { Binding } from "./account.mjs" */
 /** @import { Settings } from "./settings.mjs" */
@@ -60,7 +61,7 @@ export const main = defineCommand(
     if (backend) checkSameDeployment(settings, backend);
     else if (yes) console.error(beforeFirstDeploy(settings, deployed));
     else await confirm(beforeFirstDeploy(settings, deployed), "deploy");
-    // The secrets are saved first, because an upload can succeed although its answer is lost.
+    // Save the secrets first, because the upload can succeed even if its response is lost.
     const { kept, missing } = prepareSecrets(settings, deployed ?? [], backend === undefined);
     const origins = await upload(wrangler, deploy, missing);
     keepSecrets(settings.name, { ...kept, origins });
@@ -79,7 +80,10 @@ export const main = defineCommand(
   },
 );
 
-/** What the user must know before the backend first starts. `existing` are the bindings of a Worker that has the name already. */
+/**
+ * Returns the notes that the user must read before the backend's first deploy. `existing` holds the bindings of a
+ * Worker that already has this name, if any.
+ */
 function beforeFirstDeploy(
   /** @type {Settings} */ { file, name, vars },
   /** @type {Binding[] | undefined} */ existing,
@@ -97,8 +101,11 @@ function beforeFirstDeploy(
 }
 
 /**
- * Uploads the Worker together with its secrets, so that it never runs without them. Returns its addresses.
- * @param {Wrangler} wrangler @param {string[]} deploy @param {object | undefined} secrets
+ * Uploads the Worker together with its secrets, so that it never runs without them. Returns the origins at which it is
+ * served.
+ * @param {Wrangler} wrangler
+ * @param {string[]} deploy
+ * @param {object | undefined} secrets
  */
 async function upload(wrangler, deploy, secrets) {
   const file = path.join(scratchFolder(), "secrets.json");

@@ -1,16 +1,19 @@
-// Makes the secrets that a deployment lacks.
+// Generates the secrets that a deployment is missing.
 
 /** @import { Binding } from "./account.mjs" */
 /** @import { Settings } from "./settings.mjs" */
 import { keepSecrets, newSecret, readSecrets } from "../shared/secrets.mjs";
 import { isOn } from "../shared/variables.mjs";
 
-/** The variables and secrets that let a caller in while credentials are on. */
+/** Matches the variables and secrets that give callers a way to authenticate when credentials are enabled. */
 const CREDENTIAL = /^CONCLAVE_AUTH_(API_KEY_.*|JWKS_URL|KEYS|AGENTS)$/;
 
 /**
- * Makes and saves the `missing` secrets, if there are any. A second attempt to create a deployment gets the same ones.
- * @param {Settings} settings @param {Binding[]} deployed @param {boolean} isNew Whether no backend runs yet.
+ * Generates any secrets that the deployment needs, saves them locally, and returns them as `missing`. Retrying a first
+ * deploy reuses the same secrets.
+ * @param {Settings} settings
+ * @param {Binding[]} deployed
+ * @param {boolean} isNew Whether the backend has not been deployed yet.
  */
 export function prepareSecrets(settings, deployed, isNew) {
   const kept = keptFor(settings);
@@ -20,14 +23,18 @@ export function prepareSecrets(settings, deployed, isNew) {
     ...(isNew && !secrets.includes("CONCLAVE_OPERATOR_TOKEN") ? ["CONCLAVE_OPERATOR_TOKEN"] : []),
     ...(isOn(settings.vars.CONCLAVE_AUTH_ENABLED) && !hasCredential ? ["CONCLAVE_AUTH_API_KEY_app"] : []),
   ];
-  // A running deployment never gets an old secret back: the user may have deleted it because it leaked.
+  // Never restore an old secret to a running deployment: the user may have deleted it because it leaked.
   const missing = Object.fromEntries(names.map((name) => [name, (isNew && kept.secrets[name]) || newSecret()]));
   Object.assign(kept.secrets, missing);
   keepSecrets(settings.name, kept);
   return { kept, missing: names.length > 0 ? missing : undefined };
 }
 
-/** @returns {ReturnType<typeof readSecrets>} This deployment's secrets. Those of another with the same name are moved aside. */
+/**
+ * Loads the locally saved secrets of this deployment. If they belong to another deployment with the same Worker name,
+ * they are moved to a separate file.
+ * @returns {ReturnType<typeof readSecrets>}
+ */
 function keptFor(/** @type {Settings} */ { name, account_id, vars }) {
   const owner = `${account_id} ${vars.CONCLAVE_IDENTIFIER}`;
   const found = readSecrets(name);

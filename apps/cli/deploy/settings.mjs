@@ -1,4 +1,4 @@
-// Reads the user's wrangler.jsonc as `wrangler deploy` will, and checks what Conclave needs in it.
+// Reads the user's wrangler.jsonc the same way as `wrangler deploy`, and checks that it contains what Conclave needs.
 
 /** @import { Unstable_Config as Config } from "wrangler" */
 import path from "node:path";
@@ -13,8 +13,10 @@ import { SECRET_NAME } from "../shared/variables.mjs";
  */
 
 /**
- * Fails if the project has no configuration, or one that cannot run the backend.
- * @param {typeof import("wrangler")} wrangler @param {{ config?: string, env?: string }} choice @returns {Settings}
+ * Reads and validates the project's wrangler configuration. Throws if it is missing or cannot run the backend.
+ * @param {typeof import("wrangler")} wrangler
+ * @param {{ config?: string, env?: string }} choice
+ * @returns {Settings}
  */
 export function readSettings(wrangler, choice) {
   const config = read(wrangler, choice);
@@ -28,7 +30,7 @@ export function readSettings(wrangler, choice) {
   return settings;
 }
 
-/** The compatibility flags that the backend is tested with, and that the project lacks. */
+/** Returns the compatibility flags that the backend is tested with but the project does not set. */
 export function missingFlags(/** @type {Settings} */ { compatibility_flags: own }) {
   return (workerConfig().compatibility_flags ?? []).filter((flag) => !own.includes(flag));
 }
@@ -36,7 +38,7 @@ export function missingFlags(/** @type {Settings} */ { compatibility_flags: own 
 /** @param {typeof import("wrangler")} wrangler @param {{ config?: string, env?: string }} choice @returns {Config} */
 function read(wrangler, { config, env }) {
   try {
-    // After `vite build`, wrangler uploads the configuration that the build has written.
+    // Follow the redirect, because after `vite build` wrangler uploads the configuration that the build generated.
     return wrangler.unstable_readConfig({ config, env }, { hideWarnings: true, useRedirectIfAvailable: true });
   } catch (error) {
     const { message, location } = /** @type {Error & { location?: { file: string, line: number } }} */ (error);

@@ -1,4 +1,4 @@
-// Runs the project's wrangler, Cloudflare's tool.
+// Runs the project's copy of wrangler, Cloudflare's command-line tool.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,7 +14,13 @@ export class Wrangler {
   #account;
   #folder = scratchFolder();
 
-  /** Every command gets `flags`, and works on `account`. @param {string} script @param {string[]} flags @param {string} [account] */
+  /**
+   * Creates a runner for the wrangler executable `script`. Every command is passed `flags` and targets the Cloudflare
+   * `account`.
+   * @param {string} script
+   * @param {string[]} flags
+   * @param {string} [account]
+   */
   constructor(script, flags, account) {
     this.#script = script;
     this.#flags = flags;
@@ -22,8 +28,10 @@ export class Wrangler {
   }
 
   /**
-   * Runs a command on the user's terminal, or collects its output if it is `quiet`. `records` is wrangler's report for programs.
-   * @returns {Promise<{ code: number, stdout: string, stderr: string, records: { code?: number, targets?: string[] }[] }>}
+   * Runs a wrangler command on the user's terminal, or captures its output if `quiet` is set. `records` is wrangler's
+   * machine-readable output.
+   * @returns {Promise<{ code: number, stdout: string, stderr: string, records: { code?: number, targets?: string[] }[]
+   *   }>}
    */
   async run(/** @type {string[]} */ words, { quiet = false } = {}) {
     const report = path.join(this.#folder, "report.jsonl");
@@ -35,7 +43,8 @@ export class Wrangler {
     const output = { stdout: "", stderr: "" };
     child.stdout?.setEncoding("utf8").on("data", (text) => (output.stdout += text));
     child.stderr?.setEncoding("utf8").on("data", (text) => (output.stderr += text));
-    // Outlive wrangler, so that the temporary files are removed. Some hold secrets.
+    // On a signal, stop wrangler but keep running, so that the temporary files are removed. Some of them contain
+    // secrets.
     const stop = () => child.kill();
     process.on("SIGINT", stop).on("SIGTERM", stop);
     const [code] = await once(child, "close");

@@ -7,51 +7,57 @@ import { types } from "node:util";
 import { STOP_SIGNALS } from "../shared/terminal.mjs";
 
 /**
- * Node cannot ask the system to kill a child with its parent. So a shell reads the children's ids, one line after each
- * change. Its input ends when this process ends, even by SIGKILL, and it then kills those of the last line.
+ * A shell script that kills the child processes when this process dies, because Node cannot ask the OS to do so. It
+ * receives a line with the children's process ids after every change. Its input closes when this process exits, even on
+ * SIGKILL, and it then kills the processes on the last line.
  */
 const WATCHDOG = 'while read -r line; do ids=$line; done; [ -z "$ids" ] || kill -9 $ids 2>/dev/null';
 
 export class Children {
-  /** Aborted with an error, or with a text that says why the server ends as it should. */
+  /** Aborted to shut the server down. The reason is an error after a failure, or a string for a normal shutdown. */
   #stop = new AbortController();
   /** @type {Map<ChildProcess, Promise<string>>} */
   #running = new Map();
-  // Opening `process.stderr` makes a pipe non-blocking for all who share it. Passing it to a child undoes that.
+  // If standard error is a pipe, opening `process.stderr` makes it non-blocking for every process that shares it.
+  // Passing it to a child undoes that.
   #watchdog =
     process.platform === "win32"
       ? undefined
       : spawn("/bin/sh", ["-c", WATCHDOG], { stdio: ["pipe", "ignore", process.stderr] });
 
-  /** Runs `start`, then waits for Ctrl-C or `stop`. Fails if `start` fails. Leaves no process running. */
+  /** Runs `start`, then waits for Ctrl-C or `stop` and kills all child processes. Rejects if `start` fails. */
   static async supervise(/** @type {(children: Children) => Promise<void>} */ start) {
     const children = new Children();
     const stopped = once(children.signal, "abort");
     for (const name of STOP_SIGNALS) process.on(name, () => children.stop(name));
-    // The server works without the watchdog, which Ctrl-C also ends.
+    // Ignore the watchdog's errors: the server works without it, and Ctrl-C terminates it too.
     for (const part of [children.#watchdog, children.#watchdog?.stdin]) part?.on("error", () => {});
     start(children).catch((error) => children.stop(error));
     await stopped;
-    // After SIGTERM, workerd waits for open streams for ever. Killing it is safe: every confirmed write is on disk.
+    // After SIGTERM, workerd waits indefinitely for open streams. SIGKILL is safe, because every acknowledged write is
+    // already on disk.
     for (const child of children.#running.keys()) child.kill("SIGKILL");
     await Promise.all(children.#running.values());
     children.#watchdog?.stdin.end();
     if (types.isNativeError(children.signal.reason)) throw children.signal.reason;
   }
 
-  /** Aborted when the server begins to end. */
+  /** A signal that aborts when the server starts shutting down. */
   get signal() {
     return this.#stop.signal;
   }
 
-  /** Ends the server. Only the first reason counts, and an error makes `supervise` fail. */
+  /** Shuts the server down. Only the first call has an effect. If `reason` is an error, `supervise` rejects with it. */
   stop(/** @type {unknown} */ reason) {
     this.#stop.abort(reason);
   }
 
   /**
-   * Starts a program, unless the server is ending. `ended` resolves with a text such as `exit code 1`.
-   * @param {string} program @param {string[]} args @param {{ stdio: StdioOptions, env?: NodeJS.ProcessEnv }} options
+   * Spawns a child process, or throws if the server is shutting down. The returned `ended` resolves with a description
+   * such as `exit code 1`.
+   * @param {string} program
+   * @param {string[]} args
+   * @param {{ stdio: StdioOptions, env?: NodeJS.ProcessEnv }} options
    */
   start(program, args, options) {
     this.signal.throwIfAborted();

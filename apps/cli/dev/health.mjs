@@ -1,9 +1,9 @@
-// Asks a Worker that has just started whether it serves.
+// Health checks for a Worker that has just started.
 
 import { once } from "node:events";
 import { setTimeout } from "node:timers/promises";
 
-// `fetch`, and an `import` of this module, load a second HTTP client. That would slow down every start.
+// Using `fetch`, or importing `node:http`, would load a second HTTP client and slow down every startup.
 const http = process.getBuiltinModule("node:http");
 
 const CHECK = "/grpc.health.v1.Health/Check";
@@ -11,41 +11,55 @@ const GET_CONFIGURATION = "/xmtp.backend.v1.ConfigurationService/GetConfiguratio
 const GET_INSTANCE = "/conclave.router.v1.RouterService/GetInstance";
 const GET_SIGNER = "/conclave.registry.v1.RegistryService/GetSigner";
 
-/** The reason of a backend that cannot fetch its key set, from `edge/src/authentication.rs`. It keeps trying. */
+/**
+ * The error message of a backend that cannot fetch its JWT key set, as defined in `edge/src/authentication.rs`. The
+ * backend keeps retrying.
+ */
 export const NO_KEYS = "the keys that tokens are signed with cannot be had";
 
-/** The status that is about this module's own call, and says nothing about the backend's health. */
+/**
+ * The gRPC status for a missing or invalid credential. It concerns only the probe itself, and says nothing about the
+ * backend's health.
+ */
 const UNAUTHENTICATED = "16";
 
-/** The gRPC-Web frames of an empty request, and of the answer SERVING. */
+/** The gRPC-Web frames of an empty request and of a SERVING health response. */
 const EMPTY = Buffer.of(0, 0, 0, 0, 0);
 const SERVING = Buffer.of(0, 0, 0, 0, 2, 8, 1);
 
-/** How long a Worker may answer that it does not serve, in milliseconds. It may still be fetching keys, for example. */
+/**
+ * How long a Worker may keep reporting that it is not serving, in milliseconds. It may still be fetching keys, for
+ * example.
+ */
 const REFUSES_MS_MAX = 5_000;
 
 const PAUSE_MS = 50;
 
-/** Whether the backend passes a health check. Fails if it does not answer. */
+/** Returns whether the backend passes a health check. Rejects if it does not respond. */
 export async function isServing(/** @type {string} */ origin, /** @type {AbortSignal=} */ signal) {
   const { body } = await call(origin + CHECK, signal);
   return body.subarray(0, SERVING.length).equals(SERVING);
 }
 
 /**
- * Returns nothing as soon as the backend serves, or its reason if it keeps refusing. Only `signal` limits the wait.
- * @param {string} origin @param {AbortSignal} signal @param {string} [token] A backend with credentials gives most reasons only to a caller with one.
+ * Polls the backend, and resolves with `undefined` once it is serving, or with the reason if it keeps failing its
+ * health check. If it never responds, only `signal` ends the wait.
+ * @param {string} origin
+ * @param {AbortSignal} signal
+ * @param {string} [token] A credential. With credentials enabled, the backend reveals most reasons only to
+ *   authenticated callers.
  */
 export async function whyNotServing(origin, signal, token) {
   let givesUpAt = Infinity;
   while (Date.now() < givesUpAt) {
-    // Expected: the runtime does not answer yet.
+    // Expected: the runtime is not responding yet.
     const answer = await isServing(origin, signal).catch(() => undefined);
     if (answer) return undefined;
     givesUpAt = answer === undefined ? Infinity : Math.min(givesUpAt, Date.now() + REFUSES_MS_MAX);
     await setTimeout(PAUSE_MS, undefined, { signal });
   }
-  // A health response has no field for the reason, but a call that needs the keys or the objects fails with it.
+  // A health response has no field for the reason, but a call that needs the keys or the Durable Objects reports it in
+  // its error.
   for (const path of [GET_CONFIGURATION, GET_INSTANCE, GET_SIGNER]) {
     const { status, message } = await call(origin + path, signal, token);
     if (message !== undefined && status !== UNAUTHENTICATED) return message;
@@ -54,13 +68,15 @@ export async function whyNotServing(origin, signal, token) {
 }
 
 /**
- * Makes a call with an empty request. `message` is the text of an error status.
- * @param {string} url @param {AbortSignal} [signal] @param {string} [token]
+ * Makes a gRPC-Web call with an empty request. The returned `message` is the error status's text, if any.
+ * @param {string} url
+ * @param {AbortSignal} [signal]
+ * @param {string} [token]
  */
 async function call(url, signal, token) {
   const headers = { "content-type": "application/grpc-web+proto", ...(token && { authorization: `Bearer ${token}` }) };
   const request = http.request(url, { method: "POST", headers, agent: false, signal }).end(EMPTY);
-  // An error after the response has begun also ends the response, and is reported there.
+  // Ignore late request errors: once the response has started, they also abort the response and are reported there.
   const [response] = await once(
     request.on("error", () => {}),
     "response",

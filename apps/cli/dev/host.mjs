@@ -26,19 +26,20 @@ export class Host {
     return this.address.startsWith("127.") || this.address === "::1";
   }
 
-  /** `ADDRESS:PORT`, for a program that listens. */
+  /** Formats the listen address as `ADDRESS:PORT`. */
   withPort(/** @type {number} */ port) {
     return `${net.isIPv6(this.address) ? `[${this.address}]` : this.address}:${port}`;
   }
 
-  /** Where this machine reaches the server. */
+  /** Returns the origin at which this machine can reach the server. */
   origin(/** @type {number} */ port) {
     return `http://${(["0.0.0.0", "::"].includes(this.address) ? Host.LOCAL : this).withPort(port)}`;
   }
 
   /**
-   * The variables that let other machines call, unless the user's own decide. Without them the backend would refuse even a
-   * container's host. Pages of other sites stay locked out.
+   * Returns the backend variables that allow calls from other machines, unless the server is local-only or the user's
+   * `own` variables already configure access. Without them, the backend would reject even the host of its container.
+   * Web pages from other sites remain blocked.
    * @param {Record<string, unknown>} own
    */
   variablesToServe(own) {

@@ -80,19 +80,20 @@ export const main = defineCommand(
   },
 );
 
-/** Lets `conclave operate` find the token while this process runs. */
+/** Saves the operator token where `conclave operate` can find it, until this process exits. */
 function shareToken(/** @type {string} */ origin, /** @type {string} */ token) {
-  // A Worker's name has no dot, so this never replaces a deployment's secrets.
+  // Worker names cannot contain a dot, so this never overwrites a real deployment's secrets.
   const name = `dev.${new URL(origin).port}`;
   keepSecrets(name, { origins: [origin], secrets: { CONCLAVE_OPERATOR_TOKEN: token } });
   process.once("exit", () => fs.rmSync(secretsFile(name), { force: true }));
 }
 
-/** Returns a folder with the packaged site and the user's app. */
+/** Creates a temporary folder containing the packaged site and the user's app, and returns its path. */
 function siteWithApp() {
   const site = scratchFolder();
   copy(built("site"), site);
-  // With a link, a reload shows the user's latest edit. On Windows, only a junction needs no special rights.
+  // Link the app instead of copying it, so that a reload shows the user's latest edits. On Windows, a junction is the
+  // only kind of link that needs no special privileges.
   if (fs.existsSync(APP)) fs.symlinkSync(path.resolve(APP), path.join(site, APP), "junction");
   return site;
 }

@@ -1,4 +1,5 @@
-// Opens workerd's listening socket. This process keeps it open, so connections wait in it while workerd restarts.
+// Opens workerd's listening socket. This process keeps it open, so that connections queue in its backlog while workerd
+// restarts.
 
 /** @import { Host } from "./host.mjs" */
 import { once } from "node:events";
@@ -7,12 +8,19 @@ import { Worker } from "node:worker_threads";
 import { Failure } from "../shared/failure.mjs";
 import { retryBriefly } from "./retry.mjs";
 
-/** @typedef {{ host: Host, port: number, descriptor?: number }} Socket Without a descriptor, workerd must open the port itself. */
+/**
+ * workerd's listening socket. If `descriptor` is absent, workerd must bind the port itself.
+ *
+ * @typedef {{ host: Host, port: number, descriptor?: number }} Socket
+ */
 
 /** How many connections may wait for workerd. */
 const BACKLOG = 4_096;
 
-/** Node accepts connections on every socket on which it listens. So a thread listens, and then blocks for ever. */
+/**
+ * The source of a worker thread that holds the socket open without accepting connections. Node accepts on every socket
+ * that it listens on, so the thread listens and then blocks forever.
+ */
 const HOLDER = `
   const { parentPort, workerData } = require("node:worker_threads");
   const server = require("node:net").createServer().listen(workerData, () => {
@@ -20,7 +28,7 @@ const HOLDER = `
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   });`;
 
-/** Fails with advice unless the port is free. Returns its number; 0 picks one. */
+/** Checks that a port is free and returns its number, or rejects with advice. Port 0 picks a free one. */
 export function checkPort(/** @type {Host} */ host, /** @type {number} */ port) {
   return retryBriefly(async () => {
     const server = net.createServer((socket) => socket.destroy()).listen(port, host.address);

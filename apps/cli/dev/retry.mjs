@@ -1,14 +1,15 @@
-// Waits a moment for another process: a killed server that still has the port or the state, or a build.
+// Retries briefly while another process finishes, such as a build, or a killed server that still holds the port or the
+// state folder.
 
 import { setTimeout } from "node:timers/promises";
 
-/** How long a start waits before it reports that something is in use, in milliseconds. */
+/** How long startup keeps retrying before it reports that a resource is in use, in milliseconds. */
 const TIMEOUT_MS = 1_500;
 
 const PAUSE_MS = 25;
 
 /**
- * Runs `attempt` until it succeeds. Throws its last error after the timeout.
+ * Retries `attempt` until it succeeds. Throws the last error after the timeout.
  * @type {<T>(attempt: () => T | Promise<T>) => Promise<T>}
  */
 export async function retryBriefly(attempt) {

@@ -1,4 +1,4 @@
-// Keeps one workerd running on a socket and a state: starts it again when it dies, or when there is a new build.
+// Keeps one workerd process running on a given socket and state folder, restarting it after a crash or a new build.
 
 /** @import { ChildProcess } from "node:child_process" */
 /** @import { WorkerConfig } from "../shared/runtime_config.mjs" */
@@ -18,21 +18,25 @@ import { retryBriefly } from "./retry.mjs";
 /**
  * @typedef {object} Backend What workerd serves.
  * @property {WorkerConfig} config
- * @property {string} site The folder of the static files. workerd reads them at each request.
- * @property {NodeJS.ProcessEnv} variables They replace those of `config`. No file contains them, as some are secrets.
+ * @property {string} site The folder of static files, which workerd reads on every request.
+ * @property {NodeJS.ProcessEnv} variables Overrides for the variables in `config`. They are never written to a file,
+ *   because some are secrets.
  * @property {string[]} [v8Flags] Flags for workerd's JavaScript engine.
  */
 
-/** A death after this many milliseconds is no longer a failure to start. */
+/** How long workerd must run, in milliseconds, before a crash no longer counts as a failure to start. */
 const SETTLED_MS = 5_000;
 
-/** The longest pause before a restart, in milliseconds. */
+/** The maximum delay before a restart, in milliseconds. */
 const BACKOFF_MS_MAX = 2_000;
 
-/** After this many deaths before its first answer, the Worker or its configuration must be broken. */
+/**
+ * How many times workerd may crash before its first response. After that, the Worker or its configuration is assumed to
+ * be broken.
+ */
 const DEATHS_BEFORE_ANSWER_MAX = 3;
 
-/** The exponential backoff before a restart, in milliseconds. The first restart is immediate. */
+/** Returns the exponential backoff before a restart, in milliseconds. The first restart is immediate. */
 export const backoffMs = (/** @type {number} */ deathsInARow) =>
   deathsInARow < 2 ? 0 : Math.min(50 * 2 ** deathsInARow, BACKOFF_MS_MAX);
 
@@ -55,9 +59,11 @@ export class Runtime {
     this.origin = socket.host.origin(socket.port);
   }
 
-  /** Starts workerd, or replaces the one that runs. After a failure, that one still runs. */
+  /**
+   * Starts workerd with this backend, replacing any running instance. If loading fails, the old instance keeps running.
+   */
   async load(/** @type {Backend} */ { config, site, variables, v8Flags }) {
-    // workerd gets its own copy of the Worker, so that a restart during a build finds a complete one.
+    // Give workerd its own copy of the Worker, so that a restart in the middle of a build still finds a complete one.
     const folder = fs.mkdtempSync(path.join(this.#scratch, "build-"));
     const options = { variables: config.vars, secrets: Object.keys(variables), site, state: this.#state.objects };
     const file = await retryBriefly(() => writeRuntime(folder, config, { ...options, v8Flags }));
@@ -71,7 +77,7 @@ export class Runtime {
     }
   }
 
-  /** Waits for the Worker's first answers. Returns nothing if it serves, and otherwise its reason. */
+  /** Waits for the Worker to respond. Resolves with `undefined` if it is serving, and otherwise with the reason. */
   async whyNotServing() {
     const reason = await whyNotServing(this.origin, this.#children.signal, this.#wanted?.env.CONCLAVE_OPERATOR_TOKEN);
     this.#hasAnswered = true;
@@ -96,7 +102,7 @@ export class Runtime {
     }
   }
 
-  /** Runs one workerd, and returns how it ended. */
+  /** Runs one workerd process, and resolves with a description of how it exited. */
   async #run(/** @type {string} */ file, /** @type {NodeJS.ProcessEnv} */ env) {
     const { host, port, descriptor } = this.#socket;
     const socket = descriptor === undefined ? `--socket-addr=http=${host.withPort(port)}` : "--socket-fd=http=3";

@@ -22,8 +22,9 @@ export class Server {
   #runtime;
 
   /**
-   * Checks the port, locks the state and calls `start`. Then waits for Ctrl-C or `stop`, and leaves no process running.
-   * Fails if `start` fails or the gateway dies. `state` is a folder, and `gateway` a program.
+   * Checks the port, locks the state folder and calls `start`, then waits for Ctrl-C or `stop` and kills all child
+   * processes. Rejects if `start` fails or the gateway exits. `state` is the path of a folder, and `gateway` that of an
+   * executable.
    * @param {{ host?: Host, port: number, state: string, gateway: string | undefined }} options
    * @param {(server: Server) => Promise<void>} start
    */
@@ -49,10 +50,13 @@ export class Server {
   }
 
   /**
-   * Starts the programs, and returns the origin when the backend serves. Fails if it refuses to, unless `keepsRunning`:
-   * the operator can only repair damaged storage or an interrupted restore while the Worker runs. A key set is awaited for
-   * as long as it takes, because a developer may start the login's server later.
-   * @param {Backend} backend @param {{ keepsRunning: boolean }} options
+   * Starts workerd and the gateway, and resolves with the origin once the backend is serving.
+   *
+   * Rejects if the backend refuses to serve, unless `keepsRunning` is set: the operator can only repair damaged storage
+   * or an interrupted restore while the Worker is running. Waits indefinitely for a JWT key set, because a developer
+   * may start the login server later.
+   * @param {Backend} backend
+   * @param {{ keepsRunning: boolean }} options
    */
   async start(backend, { keepsRunning }) {
     const tooLate = () => this.#children.stop(new Failure("the backend did not start within a minute"));
@@ -73,14 +77,17 @@ export class Server {
     return origin;
   }
 
-  /** Serves another build on the same port and state. After a failure, the earlier build is still served. */
+  /**
+   * Switches to another build, keeping the same port and state. If that fails, the previous build continues to be
+   * served.
+   */
   load(/** @type {Backend} */ backend) {
-    // The line for each request would hide the output that a developer needs.
+    // Request logging is off by default, because it would drown out the output that a developer needs.
     const defaults = { CONCLAVE_REQUEST_LOGGER: "false", CONCLAVE_FILES_ENABLED: "true" };
     return this.#runtime.load({ ...backend, variables: { ...defaults, ...backend.variables } });
   }
 
-  /** Ends the server, as Ctrl-C does. */
+  /** Shuts the server down, as Ctrl-C does. */
   stop() {
     this.#children.stop("stopped");
   }

@@ -6,13 +6,20 @@ import { Failure } from "../shared/failure.mjs";
 import { retryBriefly } from "./retry.mjs";
 
 export class State {
-  /** Has one file for each process that uses the state, named by its id. Node has no file locks. */
+  /**
+   * The directory that serves as a lock, since Node has no file locks. It contains one file for each process that is
+   * using the state, named after its process id.
+   */
   #users;
 
-  /** Creates the folder if necessary. Fails if another process uses it, because two runtimes would give out the same ids. */
+  /**
+   * Opens and locks the state folder, creating it if necessary. Rejects if another process is using it, because two
+   * runtimes would assign the same ids.
+   */
   static async open(/** @type {string} */ folder) {
     const state = new State(folder);
-    // Write first and look afterwards. Of two commands that start together, at least one then sees the other.
+    // Register this process before checking for others, so that if two commands start simultaneously, at least one sees
+    // the other.
     process.once("exit", state.shareWith(process.pid));
     await retryBriefly(() => state.#checkNoOtherUser());
     return state;
@@ -27,8 +34,8 @@ export class State {
   }
 
   /**
-   * Records that a process uses the state. Returns the function that removes the record.
-   * workerd needs its own record: it lives for another moment if this process is killed.
+   * Registers a process as using the state, and returns a function that unregisters it. workerd needs its own entry,
+   * because it briefly outlives this process if this one is killed.
    */
   shareWith(/** @type {number} */ pid) {
     const file = path.join(this.#users, String(pid));
@@ -37,8 +44,8 @@ export class State {
   }
 
   /**
-   * Returns the deployment's identifier, or nothing for data that another tool wrote. A new state gets `wanted`.
-   * Browsers store agents by identifier, so the agents of an earlier backend on this port do not get in the way.
+   * Returns the deployment's identifier, or `undefined` if another tool wrote the data. An empty state is assigned
+   * `wanted`. Browsers store agents by identifier, so agents from an earlier backend on this port do not interfere.
    */
   identifier(/** @type {string} */ wanted) {
     const file = path.join(this.folder, "identifier");
@@ -52,7 +59,7 @@ export class State {
       const file = path.join(this.#users, String(pid));
       const recorded = fs.readFileSync(file, "utf8");
       const start = startOf(pid);
-      // The record is empty while its process writes it.
+      // An empty file counts as in use, because its process may still be writing it.
       if (start !== undefined && (recorded === "" || recorded === start)) {
         throw new Failure(
           `process ${pid} uses the data in ${this.folder}: stop it, or use --state or --fresh.\nIf it is another program, delete ${file}.`,
@@ -64,8 +71,8 @@ export class State {
 }
 
 /**
- * When a process started, or nothing if it has ended. The time tells it from a later process with the same id, such as
- * one in a restarted container. Only Linux gives the time; elsewhere it is empty.
+ * Returns a process's start time, or `undefined` if it has exited. The time distinguishes it from a later process with
+ * the same id, for example in a restarted container. It is only available on Linux, and is an empty string elsewhere.
  */
 function startOf(/** @type {number} */ pid) {
   try {

@@ -1,4 +1,4 @@
-// Installs a new app's packages. That can take minutes, so it shows how far it has come.
+// Installs a new app's packages, and shows progress because that can take minutes.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -6,10 +6,10 @@ import { createInterface } from "node:readline";
 import { Failure } from "../shared/failure.mjs";
 import { endProgress, progress } from "../shared/terminal.mjs";
 
-/** The package manager that has started this command, as `bunx` and `pnpm dlx` do. */
+/** The package manager that launched this command, for example through `bunx` or `pnpm dlx`. Defaults to npm. */
 export const MANAGER = /^(bun|pnpm)\//.exec(process.env.npm_config_user_agent ?? "")?.[1] ?? "npm";
 
-/** Runs the package manager in `folder`. Bun and pnpm show their own progress. */
+/** Installs the packages of the app in `folder`. Bun and pnpm show their own progress. */
 export async function install(/** @type {string} */ folder) {
   console.error(`Installing the packages in ${folder}. With an empty cache, this can take a few minutes.`);
   const flags = MANAGER === "npm" ? "--no-audit --no-fund --no-color --loglevel=http" : "";
@@ -24,7 +24,7 @@ export async function install(/** @type {string} */ folder) {
     throw new Failure(`the app is in ${folder}, but its packages are not installed; run \`${MANAGER} install\` there`);
 }
 
-/** Counts the downloads in npm's log, and passes its errors on. */
+/** Shows the number of downloads in npm's log as a progress line, and forwards npm's errors. */
 async function showLog(/** @type {NodeJS.ReadableStream} */ input) {
   const start = performance.now();
   let downloads = 0;

@@ -27,8 +27,8 @@ const MODEL = [
 
 /**
  * @typedef {object} Template
- * @property {string[]} layers The folders in `templates/` that make up the app. A later folder's files replace those of an earlier
- *   one, except that its `package.json` adds to the earlier `dependencies`.
+ * @property {string[]} layers The folders in `templates/` that make up the app. Files in a later folder overwrite those
+ *   in an earlier one, except that the `dependencies` in `package.json` are merged.
  * @property {string[]} variables The lines of `.dev.vars`.
  */
 
@@ -46,13 +46,19 @@ const PACKAGES = ["@conclave/client", "conclave"];
 
 const QUIET_LOG = ["# Otherwise the backend prints a line for every call.", "CONCLAVE_REQUEST_LOGGER=false"];
 
-/** Cloudflare's limit for a Worker that has preview addresses. */
+/** Cloudflare's limit on the length of a Worker's name when preview URLs are enabled. */
 const WORKER_NAME_LENGTH_MAX = 54;
 
-/** The app's copy of an unpublished release. With it, the app installs on another machine too. */
+/**
+ * The folder in the app that holds a copy of an unpublished release, so that the app can also be installed on another
+ * machine.
+ */
 const VENDOR = "vendor";
 
-/** The guides put backups, agents' stores and an export into the app's folder. They contain private keys or messages. */
+/**
+ * The entries of the new app's `.gitignore`. They include the backups, agent stores and export that the guides create
+ * in the app's folder, which contain private keys or messages.
+ */
 const IGNORED = [
   "node_modules/",
   "/dist/",
@@ -97,7 +103,8 @@ export const main = defineCommand(
     if (template === undefined) {
       throw new UsageFailure(`there is no template "${name}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
     }
-    // The repository's own copy is not marked private, and must not send npm to the registry for these names.
+    // Fail early in an unbuilt checkout. Its manifest is not marked private, so npm would otherwise fetch these package
+    // names from the registry.
     built("runtime");
     if (fs.existsSync(path.resolve(folder)) && fs.readdirSync(path.resolve(folder)).some((name) => name !== ".git")) {
       throw new Failure(`${folder} is not empty; choose another name`);
@@ -116,7 +123,10 @@ export const main = defineCommand(
   },
 );
 
-/** The command runs on an older Node than the app's tools do, and these would fail only after the long installation. */
+/**
+ * Warns if this Node version is too old for the new app. This command supports older versions than the app's tools do,
+ * and those would only fail after the lengthy installation.
+ */
 function warnOfOldNode(/** @type {string} */ folder) {
   const needed = JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).engines.node.replace(">=", "");
   const { node } = process.versions;
@@ -125,8 +135,10 @@ function warnOfOldNode(/** @type {string} */ folder) {
 }
 
 /**
- * Returns where the app gets Conclave's packages: from its copy of a `release` folder, or else from the registry.
- * @param {string} folder @param {string | undefined} release
+ * Returns the `package.json` specifiers for Conclave's packages. If a `release` folder is given, its archives are
+ * verified and copied into the app. Otherwise the packages come from the npm registry.
+ * @param {string} folder
+ * @param {string | undefined} release
  */
 function takePackages(folder, release) {
   const gateways = release === undefined ? [] : gatewaysIn(release);
@@ -150,12 +162,12 @@ function writeApp(folder, { layers, variables }, { required, optional }) {
   const file = (/** @type {string} */ name) => path.join(folder, name);
   const sources = layers.map((layer) => new URL(`templates/${layer}/`, import.meta.url));
   for (const source of sources) copy(source, folder);
-  // Neither git nor npm would carry these two files in a template.
+  // These two files are generated, because git and npm would not preserve them in a template.
   fs.writeFileSync(file(".gitignore"), `${IGNORED.join("\n")}\n`);
   fs.writeFileSync(file(".dev.vars"), `${[...variables, ...QUIET_LOG].join("\n")}\n`);
 
   const { dependencies, devDependencies, ...rest } = mergedManifest(sources);
-  // That note is for those who update the template.
+  // `heldBack` explains why some dependencies are not upgraded, which only matters to the template's maintainers.
   delete rest.heldBack;
   writeJson(file("package.json"), {
     ...rest,
@@ -179,7 +191,7 @@ function mergedManifest(/** @type {URL[]} */ sources) {
   return { ...manifests[0], dependencies: Object.assign({}, ...manifests.map(({ dependencies }) => dependencies)) };
 }
 
-/** The folder's name, as far as Cloudflare allows it in the name of a Worker. */
+/** Derives a Worker name from the folder's name, within Cloudflare's limits on length and characters. */
 function workerName(/** @type {string} */ folder) {
   const start = path.basename(path.resolve(folder)).toLowerCase().slice(0, WORKER_NAME_LENGTH_MAX);
   return start.match(/[a-z\d]+/g)?.join("-") ?? "my-app";

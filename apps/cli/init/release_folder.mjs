@@ -9,7 +9,7 @@ import { GATEWAY_PREFIX, PACKAGE, manifest } from "../shared/package.mjs";
 
 const CHECKSUMS = "SHA256SUMS";
 
-/** The name that `npm pack` gives to a package of this release. */
+/** Returns the file name that `npm pack` gives to a package of this release. */
 export const archiveName = (/** @type {string} */ name) =>
   `${name.replace("@", "").replace("/", "-")}-${manifest.version}.tgz`;
 
@@ -31,13 +31,13 @@ export function writeChecksums(/** @type {string} */ folder) {
   );
 }
 
-/** Fails if the archive of a package is missing or damaged. */
+/** Throws if a package's archive is missing or does not match its checksum. */
 export function checkArchive(/** @type {string} */ folder, /** @type {string} */ name) {
   if (fs.readFileSync(path.join(folder, CHECKSUMS), "utf8").includes(checksumLine(folder, archiveName(name)))) return;
   throw new Failure(`${path.join(folder, archiveName(name))} does not match its checksum; get the release again`);
 }
 
-/** The names of the gateway packages in the folder. */
+/** Returns the names of the gateway packages in a release folder. */
 export function gatewaysIn(/** @type {string} */ folder) {
   const names = fs
     .readdirSync(folder)
@@ -45,7 +45,10 @@ export function gatewaysIn(/** @type {string} */ folder) {
   return names.filter(({ file, name }) => file === archiveName(name)).map(({ name }) => name);
 }
 
-/** Finds the folder that this package was installed from, in the record that npm and npx keep beside it. */
+/**
+ * Returns the release folder that this package was installed from, according to the `.package-lock.json` that npm and
+ * npx keep next to it. Throws if the folder cannot be found.
+ */
 export function ownReleaseFolder() {
   const record = path.join(PACKAGE, "../.package-lock.json");
   const source = fs.existsSync(record) ? readJson(record).packages?.["node_modules/conclave"]?.resolved : undefined;

@@ -1,4 +1,5 @@
-// An app is its backend and its agent, and the backend knows nothing of the agent. Every command that reports on the whole app asks here.
+// Checks the health of an app's agent. The backend knows nothing about the agent, so every command that reports on the
+// whole app uses this module.
 
 /** @import { AgentRoute } from "../shared/agent_route.mjs" */
 import { AgentRefusal, ForeignAnswer, ROUTE_PATH } from "../shared/agent_route.mjs";
@@ -7,12 +8,13 @@ import { quoted } from "../shared/terminal.mjs";
 
 /**
  * @typedef {object} AgentHealth
- * @property {"works" | "fails" | "no-route"} state With `no-route`, the Worker has no agent, or does not let the operator reach it.
- * @property {string} [problem] Why the agent fails.
- * @property {string[]} advice What to do about that.
+ * @property {"works" | "fails" | "no-route"} state `no-route` means that the Worker has no agent, or does not expose it
+ *   to the operator.
+ * @property {string} [problem] Why the agent is failing.
+ * @property {string[]} advice What the operator should do about the failure.
  */
 
-/** After these errors, an agent never works again under its name. */
+/** The error codes after which an agent can never work again under the same name. */
 const FINAL_CODES = [
   "name-taken",
   "agent-lost",
@@ -22,7 +24,11 @@ const FINAL_CODES = [
   "corrupt",
 ];
 
-/** Opens the agent, and lets it look itself up in the Registry. @param {AgentRoute} route @returns {Promise<AgentHealth>} */
+/**
+ * Checks the agent's health by opening it and having it look itself up in the Registry.
+ * @param {AgentRoute} route
+ * @returns {Promise<AgentHealth>}
+ */
 export async function checkAgent(route) {
   let answer;
   try {
@@ -44,7 +50,11 @@ export async function checkAgent(route) {
   return { state: "fails", problem: quoted(`${code}: ${message}`), advice };
 }
 
-/** The warning for an agent that fails, with its advice. @param {AgentHealth} health @returns {string[]} */
+/**
+ * Returns one warning, including advice, if the agent is failing, and otherwise an empty list.
+ * @param {AgentHealth} health
+ * @returns {string[]}
+ */
 export const agentWarnings = ({ state, problem, advice }) =>
   state === "fails" ? [[`your agent does not work: ${problem}`, ...advice].join("\n")] : [];
 

@@ -1,6 +1,7 @@
-// The files of a backup: one for each page of each object, and a manifest with their checksums.
+// Reads and writes the files of a backup: one file per page of each Durable Object, plus a manifest with their
+// checksums.
 //
-// The manifest is written last, so a backup without one is known to be unfinished.
+// The manifest is written last, so a backup without one is known to be incomplete.
 
 /** @import { Snapshot } from "./deployment.mjs" */
 import { createHash } from "node:crypto";
@@ -11,7 +12,11 @@ import { openStore } from "./stores.mjs";
 const MANIFEST = "manifest.json";
 const FORMAT = "conclave-backup-1";
 
-/** @typedef {Snapshot & { bytes: number, pages: Record<string, string[]> }} Manifest `pages` has the checksums by object. */
+/**
+ * The index of a backup. `pages` maps each Durable Object to the checksums of its pages.
+ *
+ * @typedef {Snapshot & { bytes: number, pages: Record<string, string[]> }} Manifest
+ */
 
 const sha256 = (/** @type {Buffer | string} */ content) => createHash("sha256").update(content).digest("hex");
 const pageName = (/** @type {string} */ object, /** @type {number} */ number) => {
@@ -28,7 +33,7 @@ export class Archive {
     this.#store = openStore(place);
   }
 
-  /** Fails if a finished backup is here. */
+  /** Throws if this location already contains a completed backup. */
   async requireUnused() {
     if ((await this.#store.read(MANIFEST)) !== undefined)
       throw new Failure(`${this.place} already contains a backup; choose another place`);
@@ -54,7 +59,7 @@ export class Archive {
       throw new Failure(`${this.place} is not in the format ${FORMAT}; it may need a later release`);
     if (file.sha256 !== sha256(JSON.stringify(file.manifest ?? null)))
       throw this.#damaged(MANIFEST, "does not match its checksum");
-    // A restore must not report success, and leave a part of the backup out.
+    // Reject old backups with extra parts, because a restore must not report success while skipping some of the data.
     const extra = Object.keys(file.manifest).find((part) => file.manifest[part]?.pages?.length > 0);
     if (extra !== undefined)
       throw new Failure(

@@ -1,4 +1,5 @@
-// Makes and checks a backup of the backend. The deployment makes its pages consistent (crates/topiclog/src/host).
+// Creates and verifies backups of the backend. The deployment guarantees that the pages form a consistent snapshot
+// (crates/topiclog/src/host).
 
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
@@ -12,11 +13,11 @@ import { progress, size } from "../shared/terminal.mjs";
 export const NOT_IN_BACKUP =
   "Not in the backup: agents' keys and conversations, your app's own rows, your settings and secrets.";
 
-/** The command `backup`. */
+/** Runs the `backup` command, which copies a snapshot of the backend to a folder or bucket. */
 export async function backUp(/** @type {Context} */ { deployment, agent, argument, backendOnly }) {
   const archive = new Archive(argument);
   const { identifier } = await deployment.call("status");
-  // An agent registers at its first use. It is opened before the snapshot, so that a restored Registry lists it.
+  // An agent registers on first use, so open it before taking the snapshot. A restored Registry will then list it.
   const warnings = backendOnly ? [] : agentWarnings(await checkAgent(agent));
   await archive.requireUnused();
   progress(`Taking a snapshot of ${identifier}`);
@@ -24,7 +25,8 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
   await copyBackend(deployment, archive, manifest);
   const advice = pinAdvice(manifest);
-  // A deployment on this machine is usually a trial, whose data is deleted on purpose.
+  // For a local deployment, the advice stays a note rather than a warning: it is usually a trial whose data is deleted
+  // on purpose.
   if (!deployment.url.startsWith("http:")) warnings.push(...advice.splice(0));
   const lines = [
     `Wrote ${describe(manifest)} to ${argument}.`,
@@ -34,7 +36,10 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   return resultOf(summary(manifest), lines, warnings);
 }
 
-/** A restore is safe only if the deployment has served nobody since its loss. */
+/**
+ * Returns advice to pin the Registry's key if it is not pinned yet. Pinning makes a deployment that has lost its data
+ * wait for a restore, which is only safe if nobody has been served since the loss.
+ */
 function pinAdvice(/** @type {Manifest} */ { registry }) {
   if (registry?.isPinned !== false) return [];
   return [
@@ -44,8 +49,10 @@ function pinAdvice(/** @type {Manifest} */ { registry }) {
 }
 
 /**
- * A command's result, whose text, JSON and exit code agree on the warnings.
- * @param {object} json @param {string[]} lines @param {string[]} warnings
+ * Builds a command's result, so that its text, JSON and exit code all reflect the same warnings.
+ * @param {object} json
+ * @param {string[]} lines
+ * @param {string[]} warnings
  */
 export function resultOf(json, lines, warnings) {
   return {
@@ -58,7 +65,7 @@ export function resultOf(json, lines, warnings) {
 /** @param {Context["deployment"]} deployment @param {Archive} archive @param {Manifest} manifest */
 async function copyBackend(deployment, archive, manifest) {
   const { backup, objects } = manifest;
-  // If this fails, the deployment discards the snapshot by itself later.
+  // If this call fails, the deployment eventually discards the snapshot on its own.
   const end = () =>
     deployment
       .call("backup-end", { backup })
@@ -91,13 +98,13 @@ async function copyBackend(deployment, archive, manifest) {
   }
 }
 
-/** The command `abort-backup`. */
+/** Runs the `abort-backup` command, which ends any backup in progress on the deployment. */
 export async function abortBackup(/** @type {Context} */ { deployment }) {
   await deployment.call("backup-end");
   return { json: {}, text: "No backup is running now." };
 }
 
-/** The command `verify`. */
+/** Runs the `verify` command, which checks all the checksums in a backup. */
 export async function verify(/** @type {Context} */ { argument }) {
   const archive = new Archive(argument);
   const manifest = await archive.readManifest();
@@ -106,8 +113,11 @@ export async function verify(/** @type {Context} */ { argument }) {
 }
 
 /**
- * Passes every page to `use`, in order for each object. `verb` begins the progress line.
- * @param {Archive} archive @param {Manifest} manifest @param {string} verb
+ * Reads and verifies every page of a backup and passes it to `use`, in order within each object. `verb` is the first
+ * word of the progress line.
+ * @param {Archive} archive
+ * @param {Manifest} manifest
+ * @param {string} verb
  * @param {(object: string, checksum: string, page: Buffer) => Promise<unknown>} use
  */
 export function readPages(archive, manifest, verb, use) {
@@ -123,12 +133,12 @@ export function readPages(archive, manifest, verb, use) {
   });
 }
 
-/** What the deployment said of its snapshot, with the size. */
+/** Returns the snapshot's metadata and size from a manifest, without the lists of objects and pages. */
 export function summary(/** @type {Manifest} */ { pages, objects, ...rest }) {
   return rest;
 }
 
-/** Names a backup in a sentence. */
+/** Describes a backup by its deployment, date and size, as a phrase for use in a sentence. */
 export function describe(/** @type {Manifest} */ { identifier, takenMs, bytes }) {
   return `the backup of ${identifier} from ${new Date(takenMs).toISOString()} (${size(bytes)})`;
 }

@@ -1,4 +1,4 @@
-// The operator's commands and options, with their help texts.
+// Defines the `operate` commands and their options, with the help text for each.
 
 /** @import { AgentRoute } from "../shared/agent_route.mjs" */
 /** @import { Deployment } from "./deployment.mjs" */
@@ -14,7 +14,7 @@ import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs"
 /**
  * @typedef {object} Context The parsed command line.
  * @property {Deployment} deployment
- * @property {AgentRoute} agent The route to an agent, at the origin of the deployment. The deployment may have none.
+ * @property {AgentRoute} agent The agent's operator route at the deployment's origin. The route may not exist.
  * @property {string} argument
  * @property {string[]} allArguments
  * @property {boolean} keepRegistry
@@ -26,8 +26,9 @@ import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs"
  * @property {(consequence: string, word: string) => Promise<void>} confirm
  *
  * @typedef {object} Command
- * @property {string} [argument] The name of its argument, if it takes one. With `...` at its end, it can be repeated.
- * @property {(keyof typeof OPTIONS)[]} [options] Its options besides the common ones.
+ * @property {string} [argument] The name of the command's argument, if any. A trailing `...` means that it can be
+ *   repeated.
+ * @property {(keyof typeof OPTIONS)[]} [options] The options that the command accepts in addition to the common ones.
  * @property {string} summary
  * @property {string} [details]
  * @property {(context: Context) => Promise<{ json: object, text: string, hasWarnings?: boolean }>} run
@@ -61,7 +62,10 @@ export const OPTIONS = /** @type {const} */ ({
 
 export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "verbose", "yes", "help"]);
 
-/** Reads each kind of argument that has a prefix when it is printed. @type {Record<string, (text: string) => string>} */
+/**
+ * Parsers that strip the optional `user:` or `agent:` prefix from an argument, keyed by the argument's name.
+ * @type {Record<string, (text: string) => string>}
+ */
 export const ARGUMENT_READERS = { USER: userIdOf, NAME: agentNameOf };
 
 const CALLER =

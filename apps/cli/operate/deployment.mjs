@@ -3,49 +3,42 @@
 import { Failure, TemporaryFailure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
 import { REJECTS_TOKEN, requireOperatorToken } from "../shared/secrets.mjs";
 
-/** How many objects are worked on at once. */
+/** The maximum number of items that `forEachInParallel` processes concurrently. */
 const PARALLEL_ITEMS = 4;
 
-/** Where an app's Worker has its backend, unless it has chosen another prefix. */
+/** The default path prefix under which an app's Worker serves the backend. */
 const APP_PREFIX = "/conclave";
 
-/** The header that only the deployment's own answers have. */
+/** The header that distinguishes the deployment's own responses from those of a proxy or another server. */
 const OWN_ANSWER = "conclave-operator";
 
 /**
- * @typedef {{ name: string, state: string, bytes: number | null, error: string | null,
- *   reshardTo?: number, isAbortingReshard?: true,
- *   archive?: { bytes: number, advice: string[], needsMoreShards?: boolean } }} ObjectStatus
- * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
- *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
- *   error: string | null, objects: ObjectStatus[], settings: [label: string, text: string][] }} Status
- * @typedef {{ backup: string, identifier: string, shards: number, version: string, takenMs: number,
- *   schemaVersions: Record<string, number>, objects: string[], hasFiles: boolean,
- *   registry?: { firstKey: string, isPinned: boolean } }} Snapshot
+ * @typedef {{ name: string, state: string, bytes: number | null, error: string | null, reshardTo?: number,
+ *   isAbortingReshard?: true, archive?: { bytes: number, advice: string[], needsMoreShards?: boolean } }} ObjectStatus
+ * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string |
+ *   null, lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving:
+ *   boolean, error: string | null, objects: ObjectStatus[], settings: [label: string, text: string][] }} Status
+ * @typedef {{ backup: string, identifier: string, shards: number, version: string, takenMs: number, schemaVersions:
+ *   Record<string, number>, objects: string[], hasFiles: boolean, registry?: { firstKey: string, isPinned: boolean } }}
+ *   Snapshot
  * @typedef {{ name: string, state: string, registeredMs: number, openedMs: number, retiredMs: number | null }} Device
  * @typedef {{ envelopes: number, bytes: number }} Usage
- * @typedef {{
- *   "status": Status,
- *   "largest-topics": { topics: (Usage & { topic: string })[], scanned: number, cursor: unknown },
- *   "largest-callers": { callers: (Usage & { caller: string })[] },
- *   "delete-topic": { deleted: number, cursor: unknown }, "delete-file": { deleted: number },
- *   "suspend-name": { changed: boolean }, "resume-name": { changed: boolean },
- *   "suspend-caller": { changed: boolean }, "resume-caller": { changed: boolean },
- *   "suspended": { names: string[], callers: string[] },
- *   "devices": { devices: Device[], hasMore: boolean }, "retire-device": { changed: boolean },
- *   "retire-user": { devices: string[], next: string | null }, "erase-user": { devices: number, wasSuspended: boolean },
- *   "name-token": { token: string },
- *   "rotate-key": { key: string, signsFromMs: number },
+ * @typedef {{ "status": Status, "largest-topics": { topics: (Usage & { topic: string })[], scanned: number, cursor:
+ *   unknown }, "largest-callers": { callers: (Usage & { caller: string })[] }, "delete-topic": { deleted: number,
+ *   cursor: unknown }, "delete-file": { deleted: number }, "suspend-name": { changed: boolean }, "resume-name": {
+ *   changed: boolean }, "suspend-caller": { changed: boolean }, "resume-caller": { changed: boolean }, "suspended": {
+ *   names: string[], callers: string[] }, "devices": { devices: Device[], hasMore: boolean }, "retire-device": {
+ *   changed: boolean }, "retire-user": { devices: string[], next: string | null }, "erase-user": { devices: number,
+ *   wasSuspended: boolean }, "name-token": { token: string }, "rotate-key": { key: string, signsFromMs: number },
  *   "backup-begin": Snapshot, "backup-page": { sha256: string, cursor: string | null }, "backup-end": unknown,
- *   "restore-begin": { restore: string }, "restore-piece": unknown, "restore-page": unknown,
- *   "restore-finish": { routerInstance: string },
- *   "reshard": { id?: string, pausedMs?: number } & ({ stage: "copying", bytes: number }
+ *   "restore-begin": { restore: string }, "restore-piece": unknown, "restore-page": unknown, "restore-finish": {
+ *   routerInstance: string }, "reshard": { id?: string, pausedMs?: number } & ({ stage: "copying", bytes: number }
  *     | { stage: "catching-up" | "paused", changes: number } | { stage: "pruning", deleted: number } | { stage: "done" }),
  *   "abort-reshard": { aborted: boolean },
  * }} Responses
  */
 
-/** The deployment itself has read a command, and refuses it. */
+/** The error thrown when the deployment itself, rather than a proxy, has received a command and rejected it. */
 export class Refusal extends Failure {}
 
 /** The operator's connection to a deployment. */
@@ -61,7 +54,7 @@ export class Deployment {
   }
 
   /**
-   * Runs a command and returns its fields.
+   * Runs a command on the deployment and returns the JSON fields of the response.
    * @template {keyof Responses} C @param {C} command @param {object} fields
    */
   async call(command, fields = {}) {
@@ -69,13 +62,14 @@ export class Deployment {
   }
 
   /**
-   * Runs a command with raw bytes in either direction.
+   * Runs a command whose request or response carries raw bytes after the JSON fields.
    * @template {keyof Responses} C @param {C} command @param {object} fields @param {Uint8Array} data
    * @returns {Promise<{ fields: Responses[C], data: Buffer }>}
    */
   transfer(command, fields, data = new Uint8Array()) {
     const attempt = () => this.transferOnce(command, fields, data);
-    // A wrong address should fail at once, and a repeated rotation would make a second key.
+    // Do not retry before the first successful response, so that a wrong address fails immediately. Never retry a key
+    // rotation, which would create a second key.
     return this.#hasAnswered && command !== "rotate-key" ? withRetries(attempt) : attempt();
   }
 
@@ -88,7 +82,10 @@ export class Deployment {
     return this.#send(command, Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]));
   }
 
-  /** An address without a path may be an app's. If the backend answers under the app's prefix, `url` gets that prefix. */
+  /**
+   * Sends one command over HTTP. An address without a path may belong to an app, so if the backend is not found there,
+   * this tries `APP_PREFIX` and, on success, appends it to `url`.
+   */
   async #exchange(/** @type {string} */ command, /** @type {Buffer<ArrayBuffer>} */ body) {
     const token = requireOperatorToken(this.url, this.#token);
     const headers = { authorization: `Bearer ${token}`, "content-type": "application/octet-stream" };
@@ -121,7 +118,7 @@ export class Deployment {
     try {
       fields = JSON.parse(body.toString("utf8", 0, lineEnd));
     } catch {
-      // Expected: a SyntaxError.
+      // Expected: a SyntaxError if the response is not JSON.
       const advice =
         status === 503
           ? 'a variable may be invalid, so search its log for "nothing is served"'
@@ -135,7 +132,8 @@ export class Deployment {
 }
 
 /**
- * Runs `work` for each item, a few at a time. After the first failure, `signal` tells the others to stop.
+ * Runs `work` for each item with limited concurrency. The first failure aborts `signal`, which tells the calls in
+ * flight to stop, and is then rethrown.
  * @template T @param {T[]} items @param {(item: T, signal: AbortSignal) => Promise<void>} work
  */
 export async function forEachInParallel(items, work) {

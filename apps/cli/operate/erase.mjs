@@ -1,7 +1,8 @@
 // Erases a user from the backend and from an agent.
 //
-// Each step is safe to repeat, and destroys nothing that an earlier step needs. So a second run finishes an interrupted one: only the
-// Registry names the devices.
+// Each step is idempotent and destroys nothing that an earlier step needs, so running the command again completes an
+// interrupted erasure. In particular, the Registry's entries go last, because only the Registry lists the user's
+// devices.
 
 /** @import { AgentRoute } from "../shared/agent_route.mjs" */
 /** @import { Context } from "./commands.mjs" */
@@ -10,13 +11,15 @@ import { Failure, messageOf } from "../shared/failure.mjs";
 import { progress, quoted } from "../shared/terminal.mjs";
 import { requireUnhashed } from "./registry.mjs";
 
-/** A user can register any number of devices, and the agent takes this many in one call. */
+/**
+ * The maximum number of devices that the agent accepts in one erase call. A user can register any number of devices.
+ */
 const DEVICES_AT_ONCE = 32;
 
 const LEFT =
   "Not erased: your agent's groups and cached files, encrypted messages and files until they expire, the encrypted last two posts of each conversation, your app's logs and any data that its `onErase` does not delete, other agents, other people's devices, the user's own devices, and older backups.";
 
-/** The command `erase-user`. */
+/** Runs the `erase-user` command. */
 export async function eraseUser(/** @type {Context} */ { deployment, agent, argument: id, backendOnly, confirm }) {
   const user = `user:${id}`;
   const { devices } = await deployment.call("devices", { user: id });
@@ -45,12 +48,19 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
   }
 }
 
-/** A login or an outage may hide an agent, so only the operator can leave it out. @param {unknown} error @returns {never} */
+/**
+ * Aborts the erasure because the check for an agent failed. A login page or an outage may be hiding an agent, so only
+ * the operator can decide to skip it.
+ * @param {unknown} error @returns {never}
+ */
 function giveUp(error) {
   throw new Failure(`${messageOf(error)}\nNothing was changed. If your Worker has no agent, use --backend-only.`);
 }
 
-/** Returns the addresses of all devices, also of those that were retired before. @param {Deployment} deployment @param {string} user */
+/**
+ * Retires all of the user's devices and returns their addresses, including those of devices that were already retired.
+ * @param {Deployment} deployment @param {string} user
+ */
 async function retireDevices(deployment, user) {
   const addresses = [];
   /** @type {string | undefined} */
@@ -64,11 +74,15 @@ async function retireDevices(deployment, user) {
   return addresses;
 }
 
-/** Returns the number of erased conversations. @param {AgentRoute} agent @param {string} user @param {string[]} devices */
+/**
+ * Erases the agent's conversations with the user's devices, and returns how many were erased.
+ * @param {AgentRoute} agent @param {string} user @param {string[]} devices
+ */
 async function eraseInAgent(agent, user, devices) {
   let erased = 0;
   let at = 0;
-  // The agent gets a call even without a device, because it may know devices that a restored Registry lacks.
+  // Call the agent even if `devices` is empty, because it may know of devices that are missing from a restored
+  // Registry.
   while (at === 0 || at < devices.length) {
     const { conversations, isDone } = await agent.erase({ user, devices: devices.slice(at, at + DEVICES_AT_ONCE) });
     erased += conversations;
@@ -79,7 +93,8 @@ async function eraseInAgent(agent, user, devices) {
 }
 
 /**
- * A device's first post may still wait at the backend. The agent needs the device's card to bar it, and gets none for a suspended name.
+ * Throws if any of the devices is suspended. A device's first post may still be waiting at the backend. To reject that
+ * post, the agent needs the device's agent card, which the Registry does not serve for a suspended name.
  * @param {Deployment} deployment @param {string[]} addresses
  */
 async function requireUnsuspended(deployment, addresses) {
@@ -92,7 +107,10 @@ async function requireUnsuspended(deployment, addresses) {
   );
 }
 
-/** @param {string} user @param {{ devices: number, conversations: number, hasAgent: boolean, wasSuspended: boolean }} erased */
+/**
+ * @param {string} user
+ * @param {{ devices: number, conversations: number, hasAgent: boolean, wasSuspended: boolean }} erased
+ */
 function resultText(user, { devices, conversations, hasAgent, wasSuspended }) {
   const lines = [
     `The backend no longer knows ${quoted(user)}. Devices erased: ${devices}`,

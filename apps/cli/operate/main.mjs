@@ -9,7 +9,7 @@ import { confirm, endProgress, table } from "../shared/terminal.mjs";
 import { ARGUMENT_READERS, COMMANDS, COMMON_OPTIONS, OPTIONS } from "./commands.mjs";
 import { Deployment } from "./deployment.mjs";
 
-/** Runs the command in `words` and returns the exit code. `program` is how the help names this program. */
+/** Runs the command in `words` and returns the exit code. `program` is the program name to show in help text. */
 export function main(/** @type {string} */ program, /** @type {string[]} */ words) {
   return reportFailures(program, words, () => run(program, words));
 }

@@ -1,16 +1,20 @@
-// Sends the pages of a restore, in pieces if a proxy limits the size of a request. Start at `PageSender.probe`.
+// Uploads the pages of a backup during a restore, splitting them into pieces if a proxy limits the request size. Start
+// at `PageSender.probe`.
 
 /** @import { Deployment } from "./deployment.mjs" */
 import { Failure, messageOf, withRetries } from "../shared/failure.mjs";
 import { Refusal } from "./deployment.mjs";
 
-/** Room for the line of JSON before a piece, in bytes. */
+/** The number of bytes to reserve for the line of JSON that precedes the raw data in a request. */
 const FIELDS_BYTES = 1_024;
 
-/** Smaller pieces are not tried. */
+/** The smallest piece size that the probe tries before it gives up. */
 const PIECE_BYTES_MIN = 8_192;
 
-/** No restore has this id. So the deployment refuses each step with it, and changes nothing. */
+/**
+ * The fields of a probe request. No restore has this id, so the deployment rejects the request without changing
+ * anything.
+ */
 const NO_RESTORE = { restore: "probe", object: "registry", sha256: "", offset: 0 };
 
 export class PageSender {
@@ -18,8 +22,9 @@ export class PageSender {
   #pieceBytes;
 
   /**
-   * Finds the largest request that reaches the deployment, and tries each later step of a restore. Fails if one is stopped on
-   * its way. Call it before `restore-begin`, which stops the deployment.
+   * Creates a sender after finding the largest request that reaches the deployment. Sends a probe for each later step
+   * of a restore, and throws if one is blocked in transit. Call this before `restore-begin`, which takes the deployment
+   * out of service.
    * @param {Deployment} deployment @param {Buffer} largestPage
    */
   static async probe(deployment, largestPage) {
@@ -36,7 +41,8 @@ export class PageSender {
           if (bytes < largestPage.length) await reach("restore-piece", bytes + FIELDS_BYTES);
           return new PageSender(deployment, bytes);
         } catch (error) {
-          // Not only after HTTP 413: a proxy may also close the connection while the request is written.
+          // Try a smaller size after any error, not just HTTP 413, because a proxy may instead close the connection
+          // mid-request.
           if (bytes < 2 * PIECE_BYTES_MIN) throw error;
         }
       }
@@ -54,7 +60,7 @@ export class PageSender {
   /** @param {{ restore: string, object: string, sha256: string }} fields @param {Buffer} page */
   send(fields, page) {
     if (page.length <= this.#pieceBytes) return this.#deployment.transfer("restore-page", fields, page);
-    // The object keeps the pieces in memory. If it restarts, it needs all of them again.
+    // Retry the page as a whole, because the Durable Object buffers the pieces in memory and loses them if it restarts.
     return withRetries(async () => {
       for (let offset = 0; offset < page.length; offset += this.#pieceBytes) {
         const piece = page.subarray(offset, offset + this.#pieceBytes);

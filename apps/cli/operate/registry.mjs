@@ -6,7 +6,7 @@ import { minuteOf, table } from "../shared/terminal.mjs";
 
 const DAY_SECONDS = 24 * 60 * 60;
 
-/** Makes one of the four commands that suspend or resume a name or a caller. */
+/** Creates the handler for one of the four commands that suspend or resume a name or a caller. */
 export function suspension(/** @type {"suspend" | "resume"} */ action, /** @type {"name" | "caller"} */ subject) {
   return async (/** @type {Context} */ { deployment, argument }) => {
     const json = await deployment.call(`${action}-${subject}`, { [subject]: argument });
@@ -15,20 +15,23 @@ export function suspension(/** @type {"suspend" | "resume"} */ action, /** @type
   };
 }
 
-/** The command `suspended`. */
+/** Runs the `suspended` command, which lists the suspended names and callers. */
 export async function suspended(/** @type {Context} */ { deployment }) {
   const json = await deployment.call("suspended");
   const rows = [...json.names.map((name) => ["name", name]), ...json.callers.map((caller) => ["caller", caller])];
   return { json, text: rows.length > 0 ? table(rows, 2) : "No name or caller is suspended." };
 }
 
-/** `callers` prints a long or unusual id as its hash, by which the Registry cannot find the user. */
+/**
+ * Throws if `user` looks like a hashed user id. The `callers` command prints a long or unusual id as a hash, but the
+ * Registry cannot look up a user by that hash.
+ */
 export function requireUnhashed(/** @type {string} */ user) {
   if (/^~[\w-]{43}$/.test(user))
     throw new Failure(`user:${user} is the hash of an id; give the id as your login has it`);
 }
 
-/** The command `devices`. */
+/** Runs the `devices` command, which lists a user's devices. */
 export async function devices(/** @type {Context} */ { deployment, argument: user }) {
   const json = await deployment.call("devices", { user });
   if (json.devices.length === 0) requireUnhashed(user);
@@ -43,20 +46,20 @@ export async function devices(/** @type {Context} */ { deployment, argument: use
   return { json, text: json.hasMore ? `${text}\nOlder devices are left out.` : text };
 }
 
-/** The command `retire-device`. */
+/** Runs the `retire-device` command. */
 export async function retireDevice(/** @type {Context} */ { deployment, argument: name, confirm }) {
   await confirm(`This retires the device ${name} at ${deployment.url} for ever.`, "retire");
   const json = await deployment.call("retire-device", { name });
   return { json, text: `The device ${name} ${json.changed ? "is now" : "was already"} retired.` };
 }
 
-/** The command `token`. */
+/** Runs the `token` command, which issues a single-use token for registering a name. */
 export async function token(/** @type {Context} */ { deployment, argument: name, days }) {
   const json = await deployment.call("name-token", { name, seconds: days * DAY_SECONDS });
   return { json, text: json.token };
 }
 
-/** The command `rotate-key`. */
+/** Runs the `rotate-key` command, which gives the Registry a new signing key. */
 export async function rotateKey(/** @type {Context} */ { deployment, now, confirm }) {
   await confirm(`This gives the Registry at ${deployment.url} a new signing key.`, "rotate");
   const json = await deployment.call("rotate-key", { now });

@@ -1,5 +1,5 @@
-// Takes a deployment to more shards. The deployment knows what is left to do (crates/topiclog/src/reshard/driver.rs), so this file
-// only repeats one command, and tells the operator how far it is.
+// Increases a deployment's shard count. The deployment tracks the remaining work
+// (crates/topiclog/src/reshard/driver.rs), so this file only repeats one command and reports progress to the operator.
 
 /** @import { Context } from "./commands.mjs" */
 /** @import { Status } from "./deployment.mjs" */
@@ -12,9 +12,12 @@ import { ReshardProgress } from "./reshard_progress.mjs";
 
 export const SHARDS_MAX = 64;
 
-/** A low estimate of the bytes that a shard copies in a second, if its envelopes are small or archived (docs/benchmarks.md, "Growth"). */
+/**
+ * A low estimate of a shard's copy rate in bytes per second, for small or archived envelopes (docs/benchmarks.md,
+ * "Growth").
+ */
 const SLOW_RATE = 0.25e6;
-/** The bytes in a second if its envelopes are large. */
+/** A shard's copy rate for large envelopes, in bytes per second. */
 const FAST_RATE = 5e6;
 
 const AFTER_SWITCH =
@@ -22,7 +25,7 @@ const AFTER_SWITCH =
 const BEFORE_SWITCH =
   "Run this command again to continue, or `abort-reshard` to give up. The deployment keeps a copy for an hour, and ends a pause by itself.";
 
-/** The command `reshard`. */
+/** Runs the `reshard` command. */
 export async function reshard(/** @type {Context} */ { deployment, argument, acceptPause, confirm }) {
   const shards = wholeNumber("N", argument, SHARDS_MAX);
   const before = await deployment.call("status");
@@ -38,7 +41,7 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
       return { json: { shards, pausedMs: 0 }, text: `The deployment has ${shards} shard(s) already.` };
     if (shards % before.shards !== 0)
       throw new Failure(`the deployment has ${before.shards} shards, and can only go to a multiple of that`);
-    // On Cloudflare the shards send side by side. A self-hosted runtime has one thread for all of them.
+    // On Cloudflare the shards copy in parallel, whereas a self-hosted runtime runs all of them on one thread.
     const shortest = duration((1_000 * Math.max(...sizes)) / FAST_RATE);
     const longest = duration((1_000 * bytes) / SLOW_RATE);
     const estimate = shortest === longest ? shortest : `${shortest} to ${longest}`;
@@ -78,20 +81,23 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
 const ignore = () => {};
 
 /**
- * Runs `work` with a signal for Ctrl-C. A copy can take hours, so it goes on when the terminal closes.
+ * Runs `work` with a signal that aborts on Ctrl-C. Ignores SIGHUP, because a copy can take hours and should survive a
+ * closed terminal.
  * @param {(signal: AbortSignal) => Promise<void>} work
  */
 async function withInterrupt(work) {
   const controller = new AbortController();
   const interrupt = () => controller.abort();
-  // A step can take seconds. An operator who sees no answer would kill the command, and leave the copy behind.
+  // A step can take seconds. Without immediate feedback, the operator would kill the command and leave the partial copy
+  // behind.
   controller.signal.addEventListener("abort", () => {
     endProgress();
     console.error("Stopping after the present step.");
   });
-  // One Ctrl-C can arrive twice: from the terminal, and from npx.
+  // Use `on` rather than `once`, because a single Ctrl-C can arrive twice: from the terminal and from npx.
   process.on("SIGINT", interrupt).on("SIGHUP", ignore);
-  // Expected: a write to a closed terminal fails. One listener stays, for the writes after `work`.
+  // Expected: writes to a closed terminal fail. One listener stays registered to cover writes after `work` has
+  // finished.
   process.stderr.off("error", ignore).on("error", ignore);
   try {
     await work(controller.signal);
@@ -102,7 +108,10 @@ async function withInterrupt(work) {
 
 /**
  * Repeats `request` until the reshard is done, or `signal` aborts.
- * @param {Context["deployment"]} deployment @param {object} request @param {ReshardProgress} run @param {AbortSignal} signal
+ * @param {Context["deployment"]} deployment
+ * @param {object} request
+ * @param {ReshardProgress} run
+ * @param {AbortSignal} signal
  */
 async function repeat(deployment, request, run, signal) {
   while (run.stage !== "done" && !signal.aborted) {
@@ -110,21 +119,24 @@ async function repeat(deployment, request, run, signal) {
       const answer = await deployment.call("reshard", { ...request, id: run.id });
       progress(run.record(answer, Date.now()));
     } catch (error) {
-      // Expected: after Ctrl-C, only giving up matters.
+      // Expected: after Ctrl-C the error is irrelevant, because the reshard is about to be aborted.
       if (signal.aborted) return;
       if (error instanceof Refusal) throw await explainRefusal(deployment, error);
       if (!(error instanceof TemporaryFailure && run.recordFailure(Date.now())))
         throw new Failure(`${messageOf(error)}\n${run.stage === "pruning" ? AFTER_SWITCH : BEFORE_SWITCH}`);
-      // `call` has already waited between its own attempts.
+      // No delay is needed here, because `call` already backs off between its own attempts.
       endProgress();
       console.error(`Trying again, for up to an hour: ${error.message}`);
     }
   }
 }
 
-/** Adds what a refusal has left behind. Even the first call can be refused after shard 0 has joined. */
+/**
+ * Returns a failure that adds to `refusal` the state in which the deployment was left. Even the first call can be
+ * rejected after shard 0 has joined the reshard.
+ */
 async function explainRefusal(/** @type {Context["deployment"]} */ deployment, /** @type {Refusal} */ refusal) {
-  // Expected: the deployment does not answer. The refusal is the failure to report.
+  // Expected: the deployment may be unreachable. The original refusal is still the failure to report.
   const status = await deployment.call("status").catch(() => undefined);
   const stage = status && stageOf(status);
   if (stage === "none") return refusal;
@@ -137,11 +149,11 @@ async function explainRefusal(/** @type {Context["deployment"]} */ deployment, /
   return new Failure(`${refusal.message}\n${stage === undefined ? BEFORE_SWITCH : left[stage]}`);
 }
 
-/** Gives up after Ctrl-C, and returns the outcome in words. */
+/** Aborts the reshard after Ctrl-C, and returns a message that describes the outcome. */
 async function giveUp(/** @type {Context["deployment"]} */ deployment) {
   try {
     const { aborted } = await deployment.call("abort-reshard");
-    // During an outage, the deployment may have finished by itself.
+    // There may be nothing to abort, because the deployment can finish by itself during an outage.
     return aborted ? "Nothing was changed, and publishes are served." : "It has ended; `status` shows the shards.";
   } catch (error) {
     if (error instanceof Refusal) throw error;
@@ -149,7 +161,7 @@ async function giveUp(/** @type {Context["deployment"]} */ deployment) {
   }
 }
 
-/** The command `abort-reshard`. */
+/** Runs the `abort-reshard` command. */
 export async function abortReshard(/** @type {Context} */ { deployment }) {
   const { aborted } = await deployment.call("abort-reshard");
   return {
@@ -158,7 +170,7 @@ export async function abortReshard(/** @type {Context} */ { deployment }) {
   };
 }
 
-/** The warnings of `status` about the number of shards. */
+/** Returns the warnings that `status` prints about an unfinished reshard or the need for more shards. */
 export function growthWarnings(/** @type {Status} */ found) {
   const stage = stageOf(found);
   if (stage !== "none") {
@@ -179,10 +191,13 @@ export function growthWarnings(/** @type {Status} */ found) {
   return full.length > 0 ? [`callers' budgets are lowered on ${full.join(", ")}, for lack of room; ${remedy}`] : [];
 }
 
-/** Shard 0 knows how far a reshard is. */
+/** Returns the status of shard 0, which tracks the progress of a reshard. */
 const firstShard = (/** @type {Status} */ { objects }) => objects.find(({ name }) => name === "shard-0");
 
-/** How far a reshard is. While it is "giving-up", some objects may not know that yet. */
+/**
+ * Returns the stage of the current reshard, or "none". During "giving-up", some objects may not have learned of the
+ * abort yet.
+ */
 function stageOf(/** @type {Status} */ status) {
   const first = firstShard(status);
   if (first?.isAbortingReshard) return "giving-up";

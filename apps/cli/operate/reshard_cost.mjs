@@ -1,20 +1,27 @@
 // Calculates what Cloudflare bills for a reshard. Does no I/O.
 
-/** The rows that the copy and the clean-up write for each stored envelope. Counted locally for a reshard from 1 to 4 shards. */
+/**
+ * The number of rows that the copy and the clean-up write per stored envelope, measured locally for a reshard from 1 to
+ * 4 shards.
+ */
 const ROWS_PER_ENVELOPE = 5.4;
 
-/** The space that an archived envelope takes in its shard (docs/benchmarks.md, "Growth"). One that still has its body takes more. */
+/**
+ * The space that an archived envelope occupies in its shard (docs/benchmarks.md, "Growth"). An envelope whose body is
+ * not yet archived occupies more.
+ */
 const ARCHIVED_ENVELOPE_BYTES = 150;
 
-/** Cloudflare's list price for written rows beyond those that the plan includes. */
+/** Cloudflare's list price for row writes beyond the plan's allowance. */
 const DOLLARS_PER_MILLION_ROWS = 1;
 
 /**
- * Estimates the written rows of a reshard, and their price in US dollars. Both are rounded up.
+ * Estimates how many rows a reshard writes, and their cost in US dollars. Both figures are rounded up.
  *
- * `status` reports sizes and no counts, so this assumes that all envelopes are archived, which gives the highest count. It also
- * assumes that the rate is the same for other numbers of shards, because the clean-up rewrites the envelopes that stay too.
- * @param {number} bytes The size of all shards, without their archives.
+ * `status` reports sizes but not counts, so this assumes that all envelopes are archived, which yields the highest
+ * count. It also assumes the same number of rows per envelope for any shard count, because the clean-up also rewrites
+ * the envelopes that do not move.
+ * @param {number} bytes The total size of all shards, excluding their archives.
  */
 export function estimateReshardCost(bytes) {
   const envelopes = bytes / ARCHIVED_ENVELOPE_BYTES;

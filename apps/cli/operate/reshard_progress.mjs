@@ -1,19 +1,27 @@
-// Turns the deployment's answers to `reshard` into a line of progress, and adds up the pause. Does no I/O.
+// Turns the deployment's `reshard` responses into a progress line, and totals how long publishes were paused. Does no
+// I/O.
 
 /** @import { Responses } from "./deployment.mjs" */
 import { duration } from "../shared/terminal.mjs";
 
 /** @typedef {Responses["reshard"]} Answer */
 
-/** How long a deployment keeps the copy of a silent command, in milliseconds (crates/topiclog/src/host/takeover.rs). */
+/**
+ * How long a deployment keeps a reshard's partial copy after it last heard from the command, in milliseconds
+ * (crates/topiclog/src/host/takeover.rs).
+ */
 const COPY_KEPT_MS = 3_600_000;
 
-/** What one run of the command has heard. All times are milliseconds. */
+/** The progress of a reshard, as observed by one run of the command. All times are in milliseconds. */
 export class ReshardProgress {
   #totalBytes;
   /** @type {{ answer: Answer, atMs: number } | undefined} */
   #latest;
-  /** An earlier run may have copied a part, so the speed counts from here. @type {{ bytes: number, atMs: number } | undefined} */
+  /**
+   * The baseline for measuring the copy rate. It need not be zero bytes, because an earlier run may have copied some of
+   * the data.
+   * @type {{ bytes: number, atMs: number } | undefined}
+   */
   #start;
   #pausedMs = 0;
 
@@ -22,24 +30,27 @@ export class ReshardProgress {
     this.#totalBytes = totalBytes;
   }
 
-  /** The stage of the latest answer. */
+  /** The stage reported by the latest response, or "starting" before the first. */
   get stage() {
     return this.#latest?.answer.stage ?? "starting";
   }
 
-  /** The reshard's id, from the first answer on. */
+  /** The reshard's id, or `undefined` before the first response. */
   get id() {
     return this.#latest?.answer.id;
   }
 
-  /** How long publishes were paused. It is 0 if this run has not seen the pause. */
+  /** How long publishes were paused, or 0 if this run did not observe the pause. */
   get pausedMs() {
     return this.#pausedMs;
   }
 
-  /** Records an answer, and returns the line that shows it. @param {Answer} answer @param {number} atMs */
+  /**
+   * Records a response and returns the progress line to display.
+   * @param {Answer} answer @param {number} atMs
+   */
   record(answer, atMs) {
-    // An answer has only its own call's share, and a long pause goes on between the calls.
+    // A response only reports the pause during its own call, but a long pause also continues between calls.
     if (this.#latest?.answer.stage === "paused") this.#pausedMs += atMs - this.#latest.atMs;
     else this.#pausedMs += answer.pausedMs ?? 0;
     this.#latest = { answer, atMs };
@@ -47,7 +58,7 @@ export class ReshardProgress {
       case "copying":
         return this.#describeCopy(answer.bytes, atMs);
       case "catching-up":
-        // A short pause begins and ends within the next call, so this line is on the screen meanwhile.
+        // A short pause starts and ends within the next call, so this line stays on screen throughout the pause.
         if (answer.changes === 0) return "Copying the last changes, which ends with a pause";
         return `Catching up; about ${answer.changes.toLocaleString("en")} changed rows left`;
       case "paused":
@@ -59,9 +70,12 @@ export class ReshardProgress {
     }
   }
 
-  /** Records a temporary failure, and returns whether to try again. Only the copy is lost without the command. */
+  /**
+   * Records a temporary failure and returns whether to retry. Only the copy stages are retried, because the deployment
+   * can finish the later stages without the command.
+   */
   recordFailure(/** @type {number} */ atMs) {
-    // An outage says nothing about the speed.
+    // Reset the baseline so that the outage does not skew the measured copy rate.
     this.#start = undefined;
     if (this.#latest === undefined || atMs - this.#latest.atMs >= COPY_KEPT_MS) return false;
     return this.stage === "copying" || this.stage === "catching-up";

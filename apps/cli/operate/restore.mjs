@@ -1,4 +1,4 @@
-// Replaces the backend's data with a backup, and then checks the agent, which no backup contains.
+// Replaces the backend's data with a backup, and then checks the agent, whose data is not part of any backup.
 
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
@@ -10,7 +10,7 @@ import { describe, NOT_IN_BACKUP, readPages, resultOf, summary } from "./backup.
 import { Refusal } from "./deployment.mjs";
 import { PageSender } from "./page_sender.mjs";
 
-/** The command `restore`. */
+/** Runs the `restore` command. */
 export async function restore(/** @type {Context} */ context) {
   const { deployment, agent, argument } = context;
   const before = await deployment.call("status");
@@ -27,13 +27,15 @@ export async function restore(/** @type {Context} */ context) {
   return resultOf({ ...summary(manifest), routerInstance }, lines, agentWarnings(await checkAgent(agent)));
 }
 
-/** One sentence if the backup has another number of shards than the deployment, or none. */
+/**
+ * Returns a one-line warning if the backup's shard count differs from the deployment's, and an empty list otherwise.
+ */
 function shardChange(/** @type {Status} */ before, /** @type {Manifest} */ { shards }) {
   return shards === before.shards ? [] : [`This changes the number of shards from ${before.shards} to ${shards}.`];
 }
 
 /**
- * Returns the new Router instance.
+ * Verifies the backup, asks for confirmation and uploads it. Returns the new Router instance.
  * @param {Context} context @param {Archive} archive @param {Manifest} manifest @param {Status} before
  */
 async function restoreBackend({ deployment, keepRegistry, confirm }, archive, manifest, before) {
@@ -55,7 +57,7 @@ async function restoreBackend({ deployment, keepRegistry, confirm }, archive, ma
     );
   };
   const { restore } = await deployment.call("restore-begin", { ...summary(manifest), keepRegistry }).catch((error) => {
-    // A backup that does not fit is rejected before anything stops.
+    // An incompatible backup is rejected before the deployment stops serving, so a refusal needs no recovery advice.
     return error instanceof Refusal ? Promise.reject(error) : unfinished(error);
   });
   await readPages(archive, manifest, "Restored", (object, sha256, page) =>

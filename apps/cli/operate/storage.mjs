@@ -1,4 +1,4 @@
-// The commands that show where the storage goes, and free it.
+// The commands that report storage usage and free up space.
 
 /** @import { Context } from "./commands.mjs" */
 /** @import { Deployment, Usage } from "./deployment.mjs" */
@@ -7,10 +7,10 @@ import { forEachInParallel } from "./deployment.mjs";
 import { growthWarnings } from "./reshard.mjs";
 import { progress, size, table } from "../shared/terminal.mjs";
 
-/** The kinds of topic, by their first byte. */
+/** The names of the topic kinds, indexed by a topic's first byte. */
 const TOPIC_KINDS = ["group messages", "welcomes", "identity updates", "key packages", "commit log"];
 
-/** The Registry's error if its storage is empty, and its key is pinned. */
+/** Part of the error message that the Registry reports when its key is pinned but its storage is empty. */
 const LOST = "waits for a restore";
 
 const AGENT_STATES = {
@@ -19,7 +19,7 @@ const AGENT_STATES = {
   "no-route": "none found; if your Worker has one, call `routeOperator` before any login",
 };
 
-/** The command `status`. */
+/** Runs the `status` command, which reports the health of the backend and the agent. */
 export async function status(/** @type {Context} */ { deployment, agent, backendOnly }) {
   const found = await deployment.call("status");
   const warnings = new Set(found.error === null ? [] : [found.error]);
@@ -42,7 +42,7 @@ export async function status(/** @type {Context} */ { deployment, agent, backend
   for (const warning of growthWarnings(found)) warnings.add(warning);
   if ([...warnings].some((warning) => warning.includes(LOST)))
     warnings.add("run `conclave operate restore PLACE`; only for a new deployment, leave CONCLAVE_REGISTRY_KEY empty");
-  // Without its backend, every agent fails.
+  // Skip the agent check if the backend is down, because it would always fail.
   const health = found.serving && !backendOnly ? await checkAgent(agent) : undefined;
   for (const warning of health ? agentWarnings(health) : []) warnings.add(warning);
   const facts = [
@@ -67,7 +67,7 @@ export async function status(/** @type {Context} */ { deployment, agent, backend
   };
 }
 
-/** The command `topics`. */
+/** Runs the `topics` command, which lists the largest topics. */
 export async function topics(/** @type {Context} */ { deployment, limit }) {
   /** @type {(Usage & { topic: string, kind: string, shard: string })[]} */
   let found = [];
@@ -81,7 +81,7 @@ export async function topics(/** @type {Context} */ { deployment, limit }) {
         kind: TOPIC_KINDS[Number.parseInt(entry.topic.slice(0, 2), 16)],
         shard,
       }));
-      // A later entry of the same topic includes the earlier one.
+      // A topic's totals are cumulative, so a later entry replaces an earlier one.
       found = largest(new Map([...found, ...added].map((entry) => [entry.topic, entry])), limit);
       request.cursor = step.cursor;
       scanned += step.scanned;
@@ -94,7 +94,7 @@ export async function topics(/** @type {Context} */ { deployment, limit }) {
   return { json: { topics: found }, text };
 }
 
-/** The command `callers`. */
+/** Runs the `callers` command, which lists the callers that have published and uploaded the most. */
 export async function callers(/** @type {Context} */ { deployment, limit }) {
   /** @type {Map<string, Usage & { caller: string }>} */
   const totals = new Map();
@@ -115,7 +115,7 @@ export async function callers(/** @type {Context} */ { deployment, limit }) {
   return { json: { callers: found }, text };
 }
 
-/** The command `delete-topic`. */
+/** Runs the `delete-topic` command. */
 export async function deleteTopic(/** @type {Context} */ { deployment, allArguments: topics, confirm }) {
   const { objects } = await deployment.call("status");
   const subject = topics.length === 1 ? `the topic ${topics[0]}` : `${topics.length} topics`;
@@ -135,7 +135,7 @@ export async function deleteTopic(/** @type {Context} */ { deployment, allArgume
   return { json: { deleted }, text: report() + (objects.some(({ state }) => state === "backing-up") ? note : "") };
 }
 
-/** The command `delete-file`. */
+/** Runs the `delete-file` command. */
 export async function deleteFile(/** @type {Context} */ { deployment, allArguments: digests, confirm }) {
   const subject = digests.length === 1 ? `the file ${digests[0]}` : `${digests.length} files`;
   await confirm(`This deletes ${subject} at ${deployment.url}.`, "delete");

@@ -1,4 +1,4 @@
-// The places where a backup can be kept: a folder, or a bucket of R2 or another service with the S3 API.
+// Storage for backups: a local folder, or a bucket in R2 or another S3-compatible service.
 
 import fs from "node:fs/promises";
 import path from "node:path";
@@ -13,7 +13,7 @@ import { APP } from "../shared/package.mjs";
  * @property {(name: string, bytes: Buffer) => Promise<void>} write Resolves when the file is durable.
  */
 
-/** Opens a folder, or `r2://BUCKET/PREFIX`. */
+/** Opens the backup location `place`, which is either a folder or `r2://BUCKET/PREFIX`. */
 export function openStore(/** @type {string} */ place) {
   if (place.startsWith("r2://")) return bucket(place.slice("r2://".length));
   if (place.includes("://")) throw new Failure(`"${place}" is neither a folder nor r2://BUCKET/PREFIX`);
@@ -34,7 +34,7 @@ function folder(/** @type {string} */ root) {
         .catch((error) => (error.code === "ENOENT" ? undefined : Promise.reject(error))),
     async write(name, bytes) {
       const file = path.join(root, name);
-      // Only the owner may read a backup, because it can contain the Registry's private key.
+      // Restrict access to the file's owner, because a backup can contain the Registry's private key.
       await fs.mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
       writePrivately(file, bytes);
     },

@@ -1,4 +1,5 @@
-// Calls the `routeOperator` of an app's Worker, which checks the app's agent and erases a user from it.
+// A client for the `routeOperator` route of an app's Worker, which checks the health of the app's agent and erases
+// users from it.
 
 import { exchange, Failure, httpFailure, secureUrl, TemporaryFailure, withRetries } from "./failure.mjs";
 import { REJECTS_TOKEN, requireOperatorToken } from "./secrets.mjs";
@@ -6,22 +7,28 @@ import { quoted } from "./terminal.mjs";
 
 export const ROUTE_PATH = "/conclave/agent-operator/";
 
-/** What a server answers for a path that it does not know. A single-page app answers with its page. */
+/**
+ * The HTTP statuses that a server may return for an unknown path. They include 200 because a single-page app serves its
+ * page for any path.
+ */
 const UNKNOWN_PATH_STATUSES = [200, 404, 405];
 
-/** Tells each call's result from the JSON of another route. */
+/** A predicate for each call that distinguishes its result from JSON returned by an unrelated route. */
 const IS_RESULT = {
   health: (/** @type {any} */ answer) => Array.isArray(answer.problems),
   erase: (/** @type {any} */ answer) => answer.isDone !== undefined,
 };
 
-/** The server works, and something other than the route has answered, such as the app's login. A route may still be behind that. */
+/**
+ * The error thrown when the server is up but something other than `routeOperator` responded, such as the app's login.
+ * The route may still exist behind it.
+ */
 export class ForeignAnswer extends Failure {}
 
-/** The server works, and has no route for this path. */
+/** The error thrown when the server is up but has no route for the path. */
 class MissingRoute extends ForeignAnswer {}
 
-/** The route has read a call, and would refuse it again. */
+/** The error thrown when `routeOperator` has rejected a call and retrying would not help. */
 export class AgentRefusal extends Failure {
   /** @param {string} message @param {string} code The client's error code. */
   constructor(message, code) {
@@ -35,8 +42,8 @@ export class AgentRoute {
   #isConfirmed;
 
   /**
-   * Only the origin of `url` counts, because the route's path is fixed. A wrong address should fail at once, so calls are retried only
-   * if the caller knows that the address `isConfirmed`.
+   * Uses only the origin of `url`, because the route's path is fixed. Calls are retried only if `isConfirmed` says that
+   * the address is known to be right, so that a wrong address fails immediately.
    * @param {string} url @param {string | undefined} token
    */
   constructor(url, token, { isConfirmed = false } = {}) {
@@ -51,18 +58,21 @@ export class AgentRoute {
   }
 
   /**
-   * Erases some of the conversations with a user's devices. Repeat the call until it `isDone`.
+   * Erases a batch of the agent's conversations with a user's devices. Repeat the call until `isDone` is true.
    * @param {{ user: string, devices: string[] }} erasure @returns {Promise<{ isDone: boolean, conversations: number }>}
    */
   erase(erasure) {
     return this.#call("erase", JSON.stringify(erasure));
   }
 
-  /** Whether the Worker has the route. It opens no agent: the route checks the token, and then refuses the GET. */
+  /**
+   * Returns whether the Worker has the route. The probe does not open the agent, because the route checks the token and
+   * then rejects the GET request.
+   */
   async exists() {
     try {
       await this.#call("erase");
-      // The route refuses a GET, so something else has answered.
+      // The real route rejects a GET, so this response came from something else.
       return false;
     } catch (error) {
       if (error instanceof MissingRoute) return false;
@@ -104,7 +114,7 @@ function parseJson(/** @type {Buffer} */ body) {
   try {
     return JSON.parse(body.toString());
   } catch {
-    // Expected: a SyntaxError, for example for a proxy's page.
+    // Expected: a SyntaxError, for example if the body is a proxy's error page.
     return undefined;
   }
 }

@@ -1,9 +1,10 @@
-// Serves static files from a local folder, like Cloudflare's assets: the content type comes from the extension, a
-// folder maps to `index.html`, and `name` to `name.html`. Other requests get the status 404 with the page `404.html`.
+// Serves static files from a local folder, like Cloudflare's static assets: the content type is derived from the
+// extension, a folder maps to `index.html`, and `name` maps to `name.html`. Any other request receives `404.html` with
+// status 404.
 //
-// This is a Worker of its own, which `runtime_config.mjs` gives to workerd.
+// This is a separate Worker, which `runtime_config.mjs` passes to workerd.
 
-/** @typedef {{ fetch: typeof fetch }} Site workerd's service for the folder. */
+/** @typedef {{ fetch: typeof fetch }} Site The workerd disk service that serves the folder. */
 
 /** @type {Record<string, string>} */
 const TYPES = {
@@ -32,7 +33,10 @@ const TYPES = {
 const typeOf = (/** @type {string} */ path) =>
   TYPES[path.slice(path.lastIndexOf(".") + 1).toLowerCase()] ?? "application/octet-stream";
 
-/** Finds the file for a path, or null. Skips folders, for which the disk service returns a JSON listing. */
+/**
+ * Returns the file that `path` maps to, or null if there is none. Skips folders, for which the disk service returns a
+ * JSON listing.
+ */
 async function find(/** @type {Site} */ site, /** @type {string} */ path) {
   const candidates = path.endsWith("/") ? [`${path}index.html`] : [path, `${path}.html`, `${path}/index.html`];
   for (const candidate of candidates) {
@@ -45,7 +49,9 @@ async function find(/** @type {Site} */ site, /** @type {string} */ path) {
 
 const HEADERS_FILE = "/_headers";
 
-/** Reads the headers for all files: the indented lines below `/*` in the site's `_headers`. */
+/**
+ * Returns the response headers that apply to every file: the indented lines below `/*` in the site's `_headers` file.
+ */
 async function siteHeaders(/** @type {Site} */ site) {
   const text = await (await site.fetch(`http://site${HEADERS_FILE}`)).text();
   const rule = /^\/\*((?:\r?\n[ \t].*)+)/m.exec(text)?.[1] ?? "";
@@ -60,7 +66,8 @@ export default {
     const reads = request.method === "GET" || request.method === "HEAD";
     const found = reads && path !== HEADERS_FILE ? await find(env.SITE, path) : null;
     if (found?.candidate === `${path}/index.html`) {
-      // A page's relative links need the final slash. The location is relative, so that no path can name another host.
+      // Redirect to add the trailing slash that the page's relative links need. The location is relative, so a crafted
+      // path cannot redirect to another host.
       await found.response.body?.cancel();
       return new Response(null, { status: 307, headers: { location: `./${path.split("/").at(-1)}/${search}` } });
     }

@@ -1,3 +1,4 @@
-// The client's rule for where a secret may go. In the package, `tools/client.mjs` replaces this file with the one that it names.
+// Re-exports the client's check for whether secrets may be sent to a URL. In the published package, `tools/client.mjs`
+// replaces this file with the re-exported module.
 
 export { cleartextProblem } from "../../../web-client/ts/backend/transport/cleartext.js";

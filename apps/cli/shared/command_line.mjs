@@ -1,4 +1,4 @@
-// Options, help and exit codes, for all subcommands. Start at `defineCommand`.
+// Option parsing, help text and exit codes shared by all subcommands. Start at `defineCommand`.
 
 import os from "node:os";
 import { parseArgs } from "node:util";
@@ -10,11 +10,12 @@ import { endProgress, table } from "./terminal.mjs";
 export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
 
 /**
- * Makes the `main` function of a subcommand. `argument` names its one argument, if it has one; brackets make it optional.
- * `more` names any further ones. `run` may return an exit code.
+ * Creates the `main` function of a subcommand. `argument` is the name of its positional argument, if any, in brackets
+ * if optional. `more` is the name of any further arguments. `run` may return an exit code.
  * @template {Record<string, Option>} const Options
  * @param {{ about: string, argument?: string, more?: string, options: Options, details: string }} description
- * @param {(values: ReturnType<typeof parse<Options>>["values"], argument: string, more: string[]) => Promise<number | void>} run
+ * @param {(values: ReturnType<typeof parse<Options>>["values"], argument: string, more: string[]) => Promise<number |
+ *   void>} run
  * @returns {(program: string, words: string[]) => Promise<number>}
  */
 export function defineCommand({ about, argument, more, options, details }, run) {
@@ -34,7 +35,8 @@ export function defineCommand({ about, argument, more, options, details }, run) 
 }
 
 /**
- * Returns the exit code of `run`. Prints an expected failure without a stack trace.
+ * Calls `run` and returns its exit code. If it throws an expected failure, prints the message without a stack trace and
+ * returns the matching exit code.
  * @param {string} program @param {string[]} words @param {() => Promise<number>} run
  */
 export async function reportFailures(program, words, run) {
@@ -42,7 +44,7 @@ export async function reportFailures(program, words, run) {
     return await run();
   } catch (error) {
     endProgress();
-    // Errors of the file system have a readable message too. Anything else is a bug, and needs its stack trace.
+    // File system errors also have a readable message. Anything else is a bug, so rethrow it to show its stack trace.
     if (!(error instanceof Failure || "syscall" in Object(error))) throw error;
     const message = messageOf(error);
     if (words.includes("--json")) console.log(JSON.stringify({ error: message }));
@@ -65,7 +67,10 @@ export function parse(args, options) {
   }
 }
 
-/** No shell expands `--state=~/data`, or the words of a service. Secrets would then go into a new folder named `~`. */
+/**
+ * Expands a leading `~` in an argument or option value. Shells do not expand it in `--state=~/data`, and nothing
+ * expands it on a service's command line, so secrets would otherwise end up in a new folder named `~`.
+ */
 function expandHome(/** @type {string} */ word) {
   return word.replace(/(?<=^|^--[\w-]+=)~(?=$|[/\\])/, () => os.homedir());
 }
@@ -81,7 +86,10 @@ export function wholeNumber(
   throw new UsageFailure(`${option} must be a whole number from ${min} to ${max}`);
 }
 
-/** Parses the values of `--var`. The error does not quote them, because they may be secrets. */
+/**
+ * Parses the `NAME=VALUE` arguments of `--var` into an object. The error message omits the values, because they may be
+ * secrets.
+ */
 export function assignments(/** @type {string[]} */ lines = []) {
   return Object.fromEntries(
     lines.map((line) => {
@@ -92,7 +100,7 @@ export function assignments(/** @type {string[]} */ lines = []) {
   );
 }
 
-/** The section of a help text that lists the options. */
+/** Formats the "Options" section of a help text. */
 export function describeOptions(/** @type {Option[]} */ options) {
   return `Options:\n${table(
     options.map(({ usage, help }) => ["", usage, help]),

@@ -1,32 +1,38 @@
-// Errors that are shown without a stack trace, and the retries of those that may pass.
+// Errors that are shown without a stack trace, and retry logic for the transient ones.
 
 import { setTimeout } from "node:timers/promises";
 import { cleartextProblem } from "./cleartext.mjs";
 import { describeError, printableAddress } from "./foreign_error.mjs";
 import { logger } from "./log.mjs";
 
-/** The pauses between the attempts of one request, in milliseconds. Together they outlast a restart of the deployment. */
+/**
+ * The backoff delays between attempts of a request, in milliseconds. Their total is long enough to outlast a restart of
+ * the deployment.
+ */
 const RETRY_DELAYS_MS = [250, 1_000, 2_000, 4_000, 8_000];
 
-/** How long one request may take, in milliseconds. Node's `fetch` would not wait longer than 300 seconds. */
+/** The timeout for one request, in milliseconds. Node's `fetch` has its own limit of 300 seconds. */
 const REQUEST_DEADLINE_MS = 200_000;
 
 /** A failure whose message tells the user what is wrong. */
 export class Failure extends Error {}
 
-/** A failure that may not happen again. */
+/** A transient failure, which is worth retrying. */
 export class TemporaryFailure extends Failure {}
 
-/** The command line itself is wrong. */
+/** A failure caused by an invalid command line. */
 export class UsageFailure extends Failure {}
 
-/** The message of anything that was thrown. For a foreign error it is the innermost cause, with advice and without secrets. */
+/**
+ * Returns a printable message for any thrown value. For anything other than a `Failure`, it describes the innermost
+ * cause, with advice added and secrets redacted.
+ */
 export function messageOf(/** @type {unknown} */ error) {
   return error instanceof Failure ? error.message : describeError(error, [process.env.CONCLAVE_OPERATOR_TOKEN]);
 }
 
 /**
- * Runs `attempt`, and again after each temporary failure, a limited number of times.
+ * Runs `attempt`, retrying with backoff a limited number of times if it throws a `TemporaryFailure`.
  * @type {<T>(attempt: () => Promise<T>) => Promise<T>}
  */
 export async function withRetries(attempt) {
@@ -42,7 +48,9 @@ export async function withRetries(attempt) {
   return attempt();
 }
 
-/** Sends a request and reads the whole response. Follows no redirect, which could send a backup to another server. */
+/**
+ * Sends a request and reads the whole response. Does not follow redirects, which could send a backup to another server.
+ */
 export async function exchange(/** @type {Request} */ request) {
   const { origin, pathname } = new URL(request.url);
   try {
@@ -54,12 +62,15 @@ export async function exchange(/** @type {Request} */ request) {
   }
 }
 
-/** The failure for an HTTP status. */
+/** Creates the error for an HTTP status: a `TemporaryFailure` for 429 and 5xx, and a plain `Failure` otherwise. */
 export function httpFailure(/** @type {number} */ status, /** @type {string} */ message) {
   return status === 429 || status >= 500 ? new TemporaryFailure(message) : new Failure(message);
 }
 
-/** Parses the address of a server that will receive secrets. `source` names where the address came from. */
+/**
+ * Parses the address of a server that will receive secrets, and throws if it is invalid or insecure. `source` tells the
+ * error message where the address came from.
+ */
 export function secureUrl(/** @type {string} */ text, /** @type {string} */ source) {
   const problem = URL.canParse(text) ? cleartextProblem(new URL(text)) : "must start with https://";
   if (problem !== undefined) throw new UsageFailure(`${source} ${problem}; it is "${printableAddress(text)}"`);

@@ -6,10 +6,10 @@ import os from "node:os";
 import path from "node:path";
 import { Failure } from "./failure.mjs";
 
-/** The folder for local data and secrets, inside the folder where the command runs. */
+/** The folder for local data and secrets, relative to the working directory. */
 export const PRIVATE_FOLDER = ".conclave";
 
-/** Creates a folder in the private folder, hidden from git and from other users. Returns its path. */
+/** Creates a subfolder of `PRIVATE_FOLDER` that git ignores and other users cannot read, and returns its path. */
 export function privateFolder(/** @type {string} */ name) {
   const folder = path.join(PRIVATE_FOLDER, name);
   fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -17,7 +17,7 @@ export function privateFolder(/** @type {string} */ name) {
   return folder;
 }
 
-/** Creates a folder that only this user can read. It is removed when the process exits. */
+/** Creates a temporary folder that only the current user can read and that is removed when the process exits. */
 export function scratchFolder() {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-"));
   process.once("exit", () => fs.rmSync(folder, { recursive: true, force: true }));
@@ -29,18 +29,18 @@ export function copy(/** @type {string | URL} */ from, /** @type {string} */ to)
   fs.cpSync(from, to, { recursive: true });
 }
 
-/** Reads a JSON file. The error does not quote the file, which may hold secrets. */
+/** Reads a JSON file. The error message omits the file's contents, which may include secrets. */
 export function readJson(/** @type {string | URL} */ file) {
   const text = fs.readFileSync(file, "utf8");
   try {
     return JSON.parse(text);
   } catch {
-    // Expected: a SyntaxError.
+    // Expected: a SyntaxError, whose message may quote the file.
     throw new Failure(`${file} is not valid JSON`);
   }
 }
 
-/** Writes a JSON file that people can read. For secrets, `write` is `writePrivately`. */
+/** Writes `value` to a file as indented JSON. For secrets, pass `writePrivately` as `write`. */
 export function writeJson(
   /** @type {string} */ file,
   /** @type {unknown} */ value,
@@ -49,7 +49,10 @@ export function writeJson(
   write(file, `${JSON.stringify(value, null, 2)}\n`);
 }
 
-/** Writes a file that only this user can read. It replaces an existing file, which would keep its mode and its readers. */
+/**
+ * Writes a file that only the current user can read. An existing file is replaced by a rename, because overwriting it
+ * in place would preserve its permissions and any open handles.
+ */
 export function writePrivately(/** @type {string} */ file, /** @type {string | Buffer} */ content) {
   const fresh = `${file}.${randomUUID()}`;
   try {

@@ -1,6 +1,6 @@
-// The command's log. It goes to standard error, so that a script can still read the results.
+// The CLI's log. It is written to standard error, so that scripts can still parse the results on standard output.
 
-/** Erases the progress line of a terminal. */
+/** The escape sequence that erases the progress line in a terminal. */
 export const CLEAR_LINE = "\r\x1b[K";
 
 export const VERBOSE_OPTION = /** @type {const} */ ({
@@ -12,11 +12,14 @@ export const VERBOSE_OPTION = /** @type {const} */ ({
 const writer = (/** @type {string} */ level) => (/** @type {string} */ line) =>
   console.error(`${process.stderr.isTTY ? CLEAR_LINE : ""}${level}: ${line}`);
 
-/** The one logger of this process. @type {Partial<Record<"debug" | "info" | "warn" | "error", (line: string) => void>>} */
+/**
+ * The process-wide logger.
+ * @type {Partial<Record<"debug" | "info" | "warn" | "error", (line: string) => void>>}
+ */
 export const logger = { warn: writer("warn"), error: writer("error") };
 
 export function enableVerboseLog() {
-  // Expected: EPIPE, if nobody reads the log any more. The work goes on.
+  // Expected: EPIPE if the log's reader has gone away. The command should continue regardless.
   process.stderr.on("error", () => undefined);
   logger.debug = writer("debug");
   logger.info = writer("info");

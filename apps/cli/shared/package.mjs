@@ -1,4 +1,4 @@
-// What the installed package contains. `tools/pack.mjs` puts it there.
+// Locates the contents of the installed package, which `tools/pack.mjs` assembles.
 
 /** @import { WorkerConfig } from "./runtime_config.mjs" */
 import fs from "node:fs";
@@ -9,27 +9,33 @@ import { copy, readJson } from "./files.mjs";
 /** The folder of this package. */
 export const PACKAGE = path.dirname(import.meta.dirname);
 
-/** @type {{ version: string, license: string, private?: boolean }} `private` is set unless the package was made for npm. */
+/**
+ * @type {{ version: string, license: string, private?: boolean }} The package's package.json. `private` is set unless
+ *   it was built for npm.
+ */
 export const manifest = readJson(path.join(PACKAGE, "package.json"));
 
-/** A gateway package has this name, followed by a platform such as `linux-x64`. */
+/** The prefix of a gateway package's name, which is followed by a platform such as `linux-x64`. */
 export const GATEWAY_PREFIX = "@conclave/gateway-";
 export const GATEWAY_PROGRAM = "bin/conclave-gateway";
 
-/** The licences of other people's code in a package. See docs/releases.md. */
+/** The name of the file that lists the licences of a package's third-party code. See docs/releases.md. */
 export const NOTICES = "THIRD_PARTY_NOTICES.txt";
 
-/** The user's folder of static files, and its path on the site. */
+/** The name of the user's folder of static files, which is also the URL path under which they are served. */
 export const APP = "app";
 
-/** The path of a built part. Fails in the repository, where `apps/cli` has only sources. */
+/**
+ * Returns the path of a build artefact in `dist`. Throws in a repository checkout, where `apps/cli` contains only
+ * sources.
+ */
 export function built(/** @type {string} */ name) {
   const file = path.join(PACKAGE, "dist", name);
   if (fs.existsSync(file)) return file;
   throw new Failure("this copy of the command is not built; run `cargo xtask release` and follow docs/quick-start.md");
 }
 
-/** Copies the site for a bundle, with the user's app if there is one. */
+/** Copies the built site into the folder `site` for a bundle, together with the user's app if there is one. */
 export function copySite(/** @type {string} */ site) {
   copy(built("site"), site);
   // Hidden files such as .env must not become public. `dev` does not serve them either.
@@ -37,7 +43,10 @@ export function copySite(/** @type {string} */ site) {
   if (fs.existsSync(APP)) fs.cpSync(APP, path.join(site, APP), { recursive: true, dereference: true, filter });
 }
 
-/** @returns {WorkerConfig} The repository's wrangler.toml, with the packaged Worker as its `main`. */
+/**
+ * @returns {WorkerConfig} The settings from the repository's wrangler.toml, with `main` pointing to the packaged
+ *   Worker.
+ */
 export function workerConfig() {
   const config = readJson(built("wrangler.json"));
   return { ...config, main: built(config.main) };

@@ -6,13 +6,13 @@ import { GATEWAY_PREFIX, GATEWAY_PROGRAM } from "./package.mjs";
 
 const require = createRequire(import.meta.url);
 
-/** The address on which the programs listen on this machine. */
+/** The loopback address on which workerd and the gateway listen. */
 export const HOST = "127.0.0.1";
 
-/** The gateway's package for this machine. */
+/** The name of the gateway package for the current platform. */
 export const GATEWAY_PACKAGE = `${GATEWAY_PREFIX}${process.platform}-${process.arch}`;
 
-/** @returns {string} workerd's program. */
+/** @returns {string} The path of the workerd executable. */
 export function findWorkerd() {
   try {
     return require("workerd").default;
@@ -21,7 +21,7 @@ export function findWorkerd() {
   }
 }
 
-/** The gateway's program, if its optional package is installed. */
+/** Returns the path of the gateway executable, or `undefined` if its optional package is not installed. */
 export function findGateway() {
   try {
     return require.resolve(`${GATEWAY_PACKAGE}/${GATEWAY_PROGRAM}`);

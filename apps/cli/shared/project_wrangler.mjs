@@ -1,4 +1,4 @@
-// Finds wrangler, Cloudflare's tool. The user's project chooses its version.
+// Locates wrangler, Cloudflare's CLI, in the user's project, so that the project controls which version is used.
 
 import { createRequire } from "node:module";
 import path from "node:path";
@@ -6,8 +6,8 @@ import { Failure } from "./failure.mjs";
 import { readJson } from "./files.mjs";
 
 /**
- * Returns wrangler's command, and a function that loads its library. Fails if the project in `folder` has no wrangler, or if this
- * Node is too old for it.
+ * Returns the path of wrangler's script and a function that loads its library. Throws if wrangler is not installed in
+ * the project in `folder`, or if it needs a newer version of Node.
  * @returns {{ script: string, load: () => typeof import("wrangler") }}
  */
 export function findWrangler(folder = ".") {

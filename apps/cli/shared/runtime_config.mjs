@@ -7,7 +7,7 @@ import { Failure } from "./failure.mjs";
 /**
  * @typedef {object} WorkerConfig The keys of wrangler.toml that workerd needs.
  * @property {string} name
- * @property {string} main The absolute path of the entry point. The other modules are beside it.
+ * @property {string} main The absolute path of the entry point. The other modules are in the same folder.
  * @property {string} compatibility_date
  * @property {string[]} [compatibility_flags]
  * @property {Record<string, unknown>} [vars]
@@ -16,17 +16,21 @@ import { Failure } from "./failure.mjs";
  * @property {{ directory: string, binding: string }} [assets]
  *
  * @typedef {object} RuntimeOptions
- * @property {Record<string, unknown>} [variables] Their values are written to the file.
- * @property {string[]} [secrets] The variables that workerd reads from its environment. They replace `variables`.
- * @property {string} site The folder of the static files.
- * @property {string} state The folder where the objects keep their storage.
+ * @property {Record<string, unknown>} [variables] Variables whose values are written to the configuration file.
+ * @property {string[]} [secrets] The names of variables that workerd reads from its environment. They override
+ *   `variables`.
+ * @property {string} site The folder of static files.
+ * @property {string} state The folder where the Durable Objects store their data.
  * @property {string[]} [v8Flags] Flags for workerd's JavaScript engine.
  */
 
-/** The flags that wrangler and its emulator give to workerd's JavaScript engine. So one variable sets those of every workerd. */
+/**
+ * Returns the V8 flags from the environment variable that wrangler and Miniflare also read, so that one variable
+ * configures every workerd instance.
+ */
 export const v8FlagsOfEnvironment = () => process.env.MINIFLARE_WORKERD_V8_FLAGS?.match(/\S+/g) ?? [];
 
-/** workerd's word for a module, by the file's extension. */
+/** workerd's module types, keyed by file extension. */
 const MODULE_KINDS = new Map([
   [".js", "esModule"],
   [".mjs", "esModule"],
@@ -37,7 +41,8 @@ const MODULE_KINDS = new Map([
 const ASSETS_DATE = "2026-11-01";
 
 /**
- * Returns the path of the configuration. Its socket is called `http`.
+ * Writes the Worker's modules and a workerd configuration into `folder`, and returns the path of the configuration
+ * file. The socket that it defines is named `http`.
  * @param {string} folder @param {WorkerConfig} config @param {RuntimeOptions} options
  */
 export function writeRuntime(folder, config, options) {
@@ -48,14 +53,20 @@ export function writeRuntime(folder, config, options) {
   return file;
 }
 
-/** Identifies the build that has the entry point `main`. In a checkout, a new build replaces the whole folder. */
+/**
+ * Returns an id for the build whose entry point is `main`, from that file's inode and modification time. In a checkout,
+ * each new build replaces the whole folder.
+ */
 export function buildOf(/** @type {string} */ main) {
   const file = fs.statSync(main, { throwIfNoEntry: false });
   if (!file) throw new Failure(`${main} is missing; in a checkout, run \`cargo xtask dev\` without --no-build`);
   return `${file.ino} ${file.mtimeMs}`;
 }
 
-/** Copies the entry point `main` and the modules beside it. Returns their names, the entry point first. */
+/**
+ * Copies the entry point `main` and its sibling modules into `folder`. Returns their names, starting with the entry
+ * point.
+ */
 export function copyWorker(/** @type {string} */ main, /** @type {string} */ folder) {
   const build = buildOf(main);
   const source = path.dirname(main);
@@ -75,9 +86,10 @@ function render(config, modules, { variables = {}, secrets = [], site, state, v8
   const services = [
     `name = "worker", worker = .worker`,
     `name = "state", disk = (path = ${quoted(state)}, writable = true)`,
-    // Unlike on Cloudflare, local and private addresses are allowed, because a chain's node may run there.
+    // Unlike on Cloudflare, local and private addresses are allowed, because a blockchain node may be running there.
     `name = "internet", network = (allow = ["public", "private", "local"], tlsOptions = (trustBrowserCas = true))`,
-    // For webhooks and Web Push, whose URLs callers choose. workerd checks each address that a name resolves to.
+    // Webhooks and Web Push use this service, because callers choose their URLs. workerd checks every address that a
+    // host name resolves to.
     `name = "public", network = (allow = ["public"], tlsOptions = (trustBrowserCas = true))`,
     ...(config.assets ? [`name = "site", disk = (path = ${quoted(site)})`, `name = "assets", worker = .assets`] : []),
   ];
@@ -85,7 +97,7 @@ function render(config, modules, { variables = {}, secrets = [], site, state, v8
     (name) => `name = ${quoted(name)}, ${MODULE_KINDS.get(path.extname(name))} = embed ${quoted(`worker/${name}`)}`,
   );
   const namespaces = objects.map(({ class_name: name }) => {
-    // The key names the class's storage folder, and decides its objects' ids.
+    // The key is the name of the class's storage folder, and determines the ids of its objects.
     const key = `${config.name}-${name}`;
     return `className = ${quoted(name)}, uniqueKey = ${quoted(key)}, enableSql = ${withSql.includes(name)}`;
   });
@@ -127,10 +139,10 @@ const assets :Workerd.Worker = (
 /** @type {(name: string, kind: string, value: string) => string} */
 const binding = (name, kind, value) => `name = ${quoted(name)}, ${kind} = ${quoted(value)}`;
 
-/** Formats a list of structures, one on each line, so that an operator can edit them. */
+/** Formats a list of Cap'n Proto structs, one per line so that an operator can edit them. */
 const list = (/** @type {string[]} */ items) => `[\n${items.map((item) => `    (${item}),\n`).join("")}  ]`;
 
-/** Formats a Cap'n Proto string literal. JSON's format does not fit, because Cap'n Proto has no `\u`. */
+/** Formats a Cap'n Proto string literal. `JSON.stringify` is unsuitable, because Cap'n Proto has no `\u` escape. */
 function quoted(/** @type {string} */ text) {
   const escaped = text
     .replace(/["\\]/g, "\\$&")

@@ -1,4 +1,4 @@
-// Keeps the secrets that `dev` and `deploy` make, each with the addresses of its deployment.
+// Stores the secrets that `dev` and `deploy` generate, together with the origins of the deployment that they belong to.
 
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
@@ -8,44 +8,59 @@ import { Failure } from "./failure.mjs";
 import { PRIVATE_FOLDER, privateFolder, readJson, writeJson, writePrivately } from "./files.mjs";
 import { variablesOfFile } from "./variables.mjs";
 
-/** @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} Kept `owner` is the account and the identifier. */
+/**
+ * @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} Kept A deployment's saved secrets.
+ *   `owner` combines the Cloudflare account id and the deployment's identifier.
+ */
 
 const FOLDER = path.join(PRIVATE_FOLDER, "secrets");
 const OPERATOR_TOKEN = "CONCLAVE_OPERATOR_TOKEN";
 
-/** The error text for a rejected operator's token, which may have come from a file. Put the address before it. */
+/**
+ * The error message for a rejected operator token, which may have been read from a file. Prefix it with the server's
+ * address.
+ */
 export const REJECTS_TOKEN = `rejects the token; set the environment variable ${OPERATOR_TOKEN} to the deployment's secret of that name`;
 
-/** A new secret of 256 bits. */
+/** Generates a random 256-bit secret. */
 export const newSecret = () => randomBytes(32).toString("base64url");
 
-/** The file that has the secrets of a deployment. */
+/** Returns the path of the file that stores the secrets of the deployment `name`. */
 export const secretsFile = (/** @type {string} */ name) => path.join(FOLDER, `${name}.json`);
 
-/** @returns {Kept} What is kept for a deployment, which may be nothing. */
+/** @returns {Kept} The saved secrets of the deployment `name`, or an empty record if there are none. */
 export function readSecrets(/** @type {string} */ name) {
   return fs.existsSync(secretsFile(name)) ? readJson(secretsFile(name)) : { origins: [], secrets: {} };
 }
 
-/** Replaces what is kept for a deployment. */
+/** Saves the secrets of the deployment `name`, replacing any saved earlier. */
 export function keepSecrets(/** @type {string} */ name, /** @type {Kept} */ kept) {
   privateFolder(path.basename(FOLDER));
   writeJson(secretsFile(name), kept, writePrivately);
 }
 
-/** Finds a secret by the address, so that a mistyped address never receives it. */
+/**
+ * Returns the secret `name` saved for the origin of `url`, if any. Matching on the origin keeps a secret from being
+ * sent to a mistyped address.
+ */
 export function secretFor(/** @type {string} */ url, /** @type {string} */ name) {
   if (!URL.canParse(url)) return undefined;
   return keptWith(name).find(({ origins }) => origins.includes(new URL(url).origin))?.secrets[name];
 }
 
-/** The operator's token for an address, if it is kept in this folder. The one in `.dev.vars` goes only to this machine. */
+/**
+ * Returns the operator token saved in this project for `url`, if any. The token in `.dev.vars` is only used for local
+ * addresses.
+ */
 export function operatorTokenFor(/** @type {string} */ url) {
   const isLocal = url.startsWith("http:") && URL.canParse(url) && cleartextProblem(new URL(url)) === undefined;
   return secretFor(url, OPERATOR_TOKEN) ?? (isLocal ? variablesOfFile()[OPERATOR_TOKEN] : undefined);
 }
 
-/** Returns a token that fits into a header. Otherwise fails, and names the addresses whose token is kept in this folder. */
+/**
+ * Returns the trimmed operator token. Throws if it is missing or not valid in an HTTP header, listing the addresses for
+ * which this project has a saved token.
+ */
 export function requireOperatorToken(/** @type {string} */ url, /** @type {string | undefined} */ given) {
   const token = given?.trim() ?? "";
   if (/^[!-~]+$/.test(token)) return token;

@@ -1,18 +1,22 @@
-// Tables, progress and questions. Only results go to standard output, so that a script can read them.
+// Terminal helpers: tables, progress lines and prompts. Only results go to standard output, so that scripts can parse
+// them.
 
 import { createInterface } from "node:readline/promises";
 import { Failure } from "./failure.mjs";
 import { CLEAR_LINE } from "./log.mjs";
 
-/** The signals that ask a command to stop: Ctrl-C, a supervisor's stop, and a closed terminal. */
+/** The signals that ask a command to stop, sent by Ctrl-C, a process supervisor and a closed terminal respectively. */
 export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 
-/** The time between progress lines in a log, in milliseconds. A terminal shows one line that changes. */
+/**
+ * The minimum interval between progress lines when standard error is not a terminal, in milliseconds. A terminal shows
+ * a single line that updates in place.
+ */
 const LOG_INTERVAL_MS = 5_000;
 
 let loggedAt = Date.now();
 
-/** Shows how far a long command has come. */
+/** Reports the progress of a long-running command on standard error. */
 export function progress(/** @type {string} */ text) {
   if (process.stderr.isTTY) {
     process.stderr.write(CLEAR_LINE + text);
@@ -27,7 +31,9 @@ export function endProgress() {
   if (process.stderr.isTTY) process.stderr.write(CLEAR_LINE);
 }
 
-/** Explains a step that cannot be undone, and fails unless the operator types `word`. */
+/**
+ * Asks the operator to confirm an irreversible step. Prints `consequence`, and throws unless the operator types `word`.
+ */
 export async function confirm(/** @type {string} */ consequence, /** @type {string} */ word) {
   endProgress();
   if (!process.stdin.isTTY) throw new Failure(`this command needs confirmation; add --yes.\n${consequence}`);
@@ -35,7 +41,7 @@ export async function confirm(/** @type {string} */ consequence, /** @type {stri
   if (answer !== word) throw new Failure("not confirmed; nothing was changed");
 }
 
-/** Reads one answer from the terminal. Fails on Ctrl-C and Ctrl-D. */
+/** Prompts for a line of input on the terminal. Throws on Ctrl-C or Ctrl-D. */
 export async function ask(/** @type {string} */ question) {
   const lines = createInterface({ input: process.stdin, output: process.stderr });
   // Expected: an AbortError, after Ctrl-C or Ctrl-D.
@@ -45,19 +51,21 @@ export async function ask(/** @type {string} */ question) {
   return answer.trim();
 }
 
-/** A number of bytes with a unit, such as `1.5 MiB`. */
+/** Formats a byte count with a unit, such as `1.5 MiB`. */
 export function size(/** @type {number} */ bytes) {
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), units.length - 1);
   return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
 }
 
-/** A length of time, rounded up to whole seconds or minutes, such as `3 min`. */
+/** Formats a duration, rounded up to whole seconds or minutes, such as `3 min`. */
 export function duration(/** @type {number} */ ms) {
   return ms < 120_000 ? `${Math.max(Math.ceil(ms / 1_000), 1)} s` : `${Math.ceil(ms / 60_000)} min`;
 }
 
-/** A stranger's text as a JSON string. It escapes each character that could rewrite the terminal, or hide another. */
+/**
+ * Quotes untrusted text as a JSON string, escaping every character that could control the terminal or hide other text.
+ */
 export function quoted(/** @type {unknown} */ text) {
   const escaped = (/** @type {string} */ unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
   return JSON.stringify(String(text)).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (found) =>
@@ -65,10 +73,10 @@ export function quoted(/** @type {unknown} */ text) {
   );
 }
 
-/** A time in UTC, such as `2026-11-01T09:00Z`. */
+/** Formats a timestamp in UTC to the minute, such as `2026-11-01T09:00Z`. */
 export const minuteOf = (/** @type {number} */ ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`;
 
-/** Aligns rows in columns. The first `textColumns` are aligned left, and the others right. */
+/** Formats rows as a table. The first `textColumns` columns are left-aligned, and the rest are right-aligned. */
 export function table(/** @type {(string | number)[][]} */ rows, /** @type {number} */ textColumns) {
   const cells = rows.map((row) => row.map((cell) => cell.toLocaleString("en")));
   const widths = cells[0].map((_, column) => Math.max(...cells.map((row) => row[column].length)));

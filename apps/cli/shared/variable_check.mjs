@@ -1,4 +1,5 @@
-// Lets the packaged Worker judge a deployment's variables, on the local workerd. Only the Worker knows their rules.
+// Validates a deployment's variables by running the packaged Worker on a local workerd, because only the Worker knows
+// the validation rules.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,15 +11,15 @@ import { workerConfig } from "./package.mjs";
 import { HOST, findWorkerd } from "./programs.mjs";
 import { writeRuntime } from "./runtime_config.mjs";
 
-/** How long the Worker may take to start and answer, in milliseconds. */
+/** The timeout for the Worker to start and respond, in milliseconds. */
 const DEADLINE_MS = 30_000;
 
-/** The line that `edge/src/environment.rs` logs for an invalid variable. */
+/** Matches the line that `edge/src/environment.rs` logs for an invalid variable. */
 const COMPLAINT = /nothing is served until this variable is fixed: ((CONCLAVE_.*?): .*)/;
 
 /**
- * Fails if the Worker rejects one of these variables. Any other problem is only a warning, because a secret may solve it.
- * `mayHaveSecretKeys` is false if the caller knows that no secret contains a key for credentials.
+ * Throws if the Worker rejects one of `variables`. A complaint about any other variable is only a warning, because a
+ * secret may supply it. Pass `false` for `mayHaveSecretKeys` if no secret contains a key for verifying credentials.
  */
 export async function checkVariables(/** @type {Record<string, unknown>} */ variables, mayHaveSecretKeys = true) {
   const log = await logOfFirstRequest({ ...(mayHaveSecretKeys && standIns(variables)), ...variables }).catch(
@@ -33,7 +34,10 @@ export async function checkVariables(/** @type {Record<string, unknown>} */ vari
     console.error(`warning: unless a secret sets this variable, the backend will refuse every call: ${complaint}`);
 }
 
-/** Credentials and a Registry policy with a claim need keys, which may be secrets. The URL of a key set satisfies both. */
+/**
+ * Returns placeholder variables for authentication keys that may be set as secrets. Both credential checks and a
+ * Registry policy that uses a claim need keys, and a JWKS URL satisfies both.
+ */
 function standIns(/** @type {Record<string, unknown>} */ variables) {
   const lacksKeys = "CONCLAVE_AUTH_ENABLED" in variables && !("CONCLAVE_AUTH_KEYS" in variables);
   return lacksKeys ? { CONCLAVE_AUTH_JWKS_URL: "https://keys.invalid/" } : {};
@@ -53,7 +57,8 @@ async function logOfFirstRequest(/** @type {Record<string, unknown>} */ variable
   const [, , errors, control] = /** @type {import("node:stream").Readable[]} */ (workerd.stdio);
   const request = async () => {
     for await (const line of createInterface({ input: control })) {
-      // For this path, the Worker reads its variables, but calls no object, key set or chain.
+      // For this path, the Worker validates its variables without contacting any Durable Object, JWKS server or
+      // blockchain.
       return exchange(new Request(`http://${HOST}:${JSON.parse(line).port}/metrics`));
     }
     throw new Error("the runtime, workerd, did not start");

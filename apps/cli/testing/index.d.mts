@@ -1,48 +1,56 @@
-/** Starts the real Worker for a test, in Node. It needs `wrangler` in your project. See the guide "Test your app". */
+/**
+ * Runs the real Worker for tests in Node. Requires `wrangler` to be installed in your project. See the guide "Test your
+ * app".
+ */
 
 /**
- * A Worker on a free port of this machine. Its storage is empty at the start, and is removed at the end.
+ * A Worker running on a free local port. Its storage starts empty and is deleted when it stops.
  *
- * Each start gets a new `CONCLAVE_IDENTIFIER`, so the stores of one test never meet another test's backend.
+ * Each server gets a new `CONCLAVE_IDENTIFIER`, so client stores from one test are never reused with another test's
+ * backend.
  */
 export interface TestServer extends AsyncDisposable {
-  /** Such as `http://127.0.0.1:41234`. */
+  /** The server's origin, such as `http://127.0.0.1:41234`. */
   readonly origin: string;
-  /** The backend's address, for the `url` of `Endpoint.open`. */
+  /** The backend's address. Pass it as `url` to `Endpoint.open`. */
   readonly url: string;
-  /** The global `fetch`, for a path such as `/api/orders`. */
+  /** Like the global `fetch`, but takes a path on this server, such as `/api/orders`. */
   fetch(path: string, init?: RequestInit): Promise<Response>;
-  /** The lines that the Worker has logged so far. */
+  /** Returns the lines that the Worker has logged so far. */
   logs(): string[];
-  /** Stops the Worker. Safe to repeat. */
+  /** Stops the Worker. Safe to call more than once. */
   stop(): Promise<void>;
 }
 
 /** The options of {@link startBackend}. */
 export interface BackendOptions {
-  /** Variables and secrets, such as `CONCLAVE_LIMITS_ENABLED`. They replace all others of the same name. */
+  /**
+   * Variables and secrets, such as `CONCLAVE_LIMITS_ENABLED`. They override values of the same name from any other
+   * source.
+   */
   readonly vars?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The options of {@link startApp}. */
 export interface AppOptions extends BackendOptions {
-  /** The path of your `wrangler.jsonc`. By default it is looked up from the current folder, as wrangler does. */
+  /** The path of your `wrangler.jsonc`. By default, it is searched for from the working directory, as wrangler does. */
   readonly config?: string | URL | undefined;
-  /** The `prefix` that you give to `routeConclave`. The default is `"/conclave"`. */
+  /** The `prefix` that you pass to `routeConclave`. Defaults to `"/conclave"`. */
   readonly prefix?: string | undefined;
 }
 
 /**
- * Starts your own Worker from its sources, with the variables of `.dev.vars`. It does not run your `build.command`, and serves
- * your static files only if they are built.
+ * Starts your own Worker from source, with the variables in `.dev.vars`. Your `build.command` is not run, so static
+ * files are served only if they are already built.
  *
- * @throws if the Worker does not start, or if its backend does not serve. The message has the Worker's log.
+ * @throws if the Worker fails to start or its backend is not serving. The error message includes the Worker's log.
  */
 export function startApp(options?: AppOptions): Promise<TestServer>;
 
 /**
- * Starts only the backend. It needs no credential, and stores files.
+ * Starts the backend on its own, with file storage enabled and no credentials required.
  *
- * @throws if the backend does not serve, for example because a variable is invalid. The message has the Worker's log.
+ * @throws if the backend is not serving, for example because a variable is invalid. The error message includes the
+ *   Worker's log.
  */
 export function startBackend(options?: BackendOptions): Promise<TestServer>;

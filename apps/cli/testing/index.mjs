@@ -12,7 +12,7 @@ import { scratchFolder } from "../shared/files.mjs";
 import { workerConfig } from "../shared/package.mjs";
 import { findWrangler } from "../shared/project_wrangler.mjs";
 
-/** How long a Worker that has started may take to answer, in milliseconds. */
+/** The timeout for the Worker's first response after it has started, in milliseconds. */
 const ANSWER_MS = 60_000;
 
 /** @type {string | undefined} */
@@ -23,7 +23,8 @@ export async function startApp({ config: given, prefix = "/conclave", vars, ...o
   refuse("startApp", others);
   const file = typeof given === "object" || given?.startsWith("file:") ? fileURLToPath(given) : given;
   const wrangler = findWrangler(file && path.dirname(file)).load();
-  // wrangler's harness would run the build command, and would insist on built files. So it gets a changed copy.
+  // Pass wrangler's harness a modified copy of the configuration, or it would run the build command and require built
+  // assets.
   /** @type {{ rawConfig: Config, configPath?: string }} */
   const { rawConfig, configPath } = Reflect.get(wrangler, "experimental_readRawConfig")({ config: file });
   if (configPath === undefined) throw new Error("startApp finds no wrangler.jsonc; pass its path as `config`");
@@ -38,7 +39,7 @@ export async function startApp({ config: given, prefix = "/conclave", vars, ...o
 export async function startBackend({ vars, ...others } = {}) {
   refuse("startBackend", others);
   const { assets, ...config } = workerConfig();
-  // That folder has no `.dev.vars`.
+  // Use the packaged Worker's folder as the root, so that no `.dev.vars` is picked up.
   const root = path.dirname(config.main);
   return start(findWrangler().load(), root, /** @type {Config} */ (config), {
     vars: { CONCLAVE_FILES_ENABLED: "true", ...vars },
@@ -50,11 +51,11 @@ export async function startBackend({ vars, ...others } = {}) {
  * @param {AppOptions} options @returns {Promise<TestServer>}
  */
 async function start(wrangler, root, config, { prefix = "", vars }) {
-  // Otherwise each start asks Cloudflare for a sample of `request.cf`.
+  // Stop wrangler from fetching a sample `request.cf` from Cloudflare on every start.
   process.env.CLOUDFLARE_CF_FETCH_ENABLED ??= "false";
-  // A client ties its store to the identifier, so the stores of an earlier test do not get in the way.
+  // A client ties its store to the identifier, so a unique one keeps stores from earlier tests from interfering.
   const defaults = { CONCLAVE_IDENTIFIER: `test-${randomUUID()}`, CONCLAVE_REQUEST_LOGGER: "false" };
-  // Only secrets replace the values of `.dev.vars`.
+  // Pass the variables as secrets, because only secrets override the values in `.dev.vars`.
   const worker = { config, secrets: { ...defaults, ...vars } };
   const harness = wrangler.createTestHarness({ root, workers: [worker] });
   const logs = () => harness.getLogs().map(({ message }) => message);

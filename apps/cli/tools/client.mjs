@@ -1,10 +1,10 @@
-// The command needs the client, but cannot depend on it: Bun would ask the registry even for a bundled
-// dependency. So it carries a copy, which it imports as `#client/…`.
+// Vendors the client into the CLI package, which imports it as `#client/…`. The CLI cannot declare the client as a
+// dependency, because Bun queries the npm registry even for a bundled dependency.
 
 import path from "node:path";
 import { copy } from "../shared/files.mjs";
 
-/** Adds the built client to a copy of the command in `folder`. */
+/** Copies the built client into the CLI package being assembled in `folder`. */
 export function addClient(/** @type {string} */ folder) {
   const add = (/** @type {string} */ source, /** @type {string} */ name) =>
     copy(new URL(`../../../${source}`, import.meta.url), path.join(folder, name));

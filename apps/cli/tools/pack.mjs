@@ -1,4 +1,5 @@
-// Packs the built parts as a release. `cargo xtask release` builds them, and runs this from the repository's root:
+// Packs the build outputs as a release. `cargo xtask release` builds them and then runs this script from the repository
+// root:
 //
 //   node apps/cli/tools/pack.mjs FOLDER [--for-npm] [--gateway=PLATFORM=PROGRAM]...
 
@@ -16,7 +17,7 @@ import { addRepository, repositoryIn } from "./repository.mjs";
 import { writeVerifyPage } from "./verify_module.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
-/** Names in `apps/cli` that only the repository needs. */
+/** The files and folders in `apps/cli` that are left out of the package. */
 const NOT_SHIPPED = ["tools", "tsconfig.json", "node_modules"];
 
 const { version, license } = manifest;
@@ -42,7 +43,10 @@ for (const [name, folder, source] of [
 packCommand(values.gateway.map(packGateway));
 writeChecksums(output);
 
-/** All packages share one version, and depend on the versions that the tests run. */
+/**
+ * Asserts that all packages share one version, have a changelog section for it, and depend on the same versions that
+ * the tests use.
+ */
 function checkVersions() {
   const tested = readJson("package.json").devDependencies;
   for (const file of ["apps/cli", "apps/agent", "web-client"].map((folder) => `${folder}/package.json`)) {
@@ -58,7 +62,7 @@ function checkVersions() {
   }
 }
 
-/** Packs `PLATFORM=PROGRAM`, and returns the package's name. */
+/** Packs the gateway executable given as `PLATFORM=PROGRAM`, and returns the package's name. */
 function packGateway(/** @type {string} */ argument) {
   const [platform, program] = argument.split(/=(.*)/);
   const [os, cpu] = platform.split("-");
@@ -79,7 +83,7 @@ function packCommand(/** @type {string[]} */ gateways) {
   addClient(folder);
   copy("target/site", path.join(folder, "dist/site"));
   copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
-  // The site's notices include the client's.
+  // The site's third-party notices already include the client's.
   const notices = ["edge", "target/site"].map((part) => fs.readFileSync(path.join(part, NOTICES), "utf8"));
   fs.writeFileSync(path.join(folder, NOTICES), notices.join("\n"));
 
@@ -89,13 +93,17 @@ function packCommand(/** @type {string[]} */ gateways) {
 
   writeVerifyPage("target/site/verify/index.html", path.join(folder, "dist/verify_page.js"));
 
-  // An unpublished package must not make npm look up its gateways: those names could belong to somebody else.
+  // An unpublished package must not list the gateways as dependencies, because somebody else could own those names on
+  // npm.
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));
   pack(folder, { ...manifest, ...(values["for-npm"] ? { optionalDependencies } : { private: true }) });
   linkToSource("conclave", "apps/cli");
 }
 
-/** In a release for npm, says in a packed package where its sources are. */
+/**
+ * Records the repository URL and the folder `source` in the archive of the package `name`. Does nothing unless the
+ * release is for npm.
+ */
 function linkToSource(/** @type {string} */ name, /** @type {string} */ source) {
   if (repository !== undefined) addRepository(path.join(output, archiveName(name)), repository, source);
 }

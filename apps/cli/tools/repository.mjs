@@ -1,4 +1,4 @@
-// Writes the repository's address into the packages. npm refuses provenance for a package without it.
+// Writes the repository URL into the packages, because npm rejects provenance for a package without one.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -7,7 +7,8 @@ import { parse } from "smol-toml";
 import { readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 
 /**
- * Returns the address from the text of the root's Cargo.toml, the one place that has it. Throws if it is not filled in.
+ * Returns the repository URL from the text of the root Cargo.toml, the only place where it is defined. Throws if it is
+ * still a placeholder.
  * @param {string} manifest
  */
 export function repositoryIn(manifest) {
@@ -18,19 +19,19 @@ export function repositoryIn(manifest) {
 }
 
 /**
- * Sets `repository` in the archive's package.json, and keeps every other file as it is.
- * npm's site resolves the relative links of the README from `directory`, the package's folder in the repository.
+ * Sets `repository` in the archive's package.json, leaving all other files unchanged. `directory` is the package's
+ * folder in the repository, against which npm's website resolves the README's relative links.
  * @param {string} archive @param {string} address @param {string} directory
  */
 export function addRepository(archive, address, directory) {
   const cwd = scratchFolder();
   const file = path.resolve(archive);
-  // Only the listed files go back, because npm's registry refuses entries for folders.
+  // Repack only the original entries, because the npm registry rejects archives with directory entries.
   const names = execFileSync("tar", ["-tzf", file]);
   execFileSync("tar", ["-xzf", file], { cwd });
   const manifest = path.join(cwd, "package/package.json");
   writeJson(manifest, { ...readJson(manifest), repository: { type: "git", url: `git+${address}.git`, directory } });
   fs.writeFileSync(path.join(cwd, "names"), names);
-  // The variable keeps the tar of macOS from adding files of its own.
+  // `COPYFILE_DISABLE` stops macOS's tar from adding its own metadata files.
   execFileSync("tar", ["-czf", file, "-T", "names"], { cwd, env: { ...process.env, COPYFILE_DISABLE: "1" } });
 }

@@ -1,9 +1,10 @@
-// Runs the local server on a checkout's build. `cargo xtask dev` and the tests run this from the repository's root:
+// Runs the local server on a checkout's build. `cargo xtask dev` and the tests run this script from the repository
+// root:
 //
 //   node apps/cli/tools/serve.mjs --port N --worker FOLDER [--gateway PROGRAM] [--state FOLDER] [--var NAME=VALUE]...
 //
-// Each line on standard input says that a build has finished. Until the first line, this only checks the port and locks
-// the state. The end of the input stops the server, so that it never outlives the process that started it.
+// Each line on standard input signals that a build has finished. Before the first line, the script only checks the port
+// and locks the state folder. Closing standard input stops the server, so that it never outlives its parent process.
 
 /** @import { Backend } from "../dev/runtime.mjs" */
 import path from "node:path";
@@ -67,7 +68,10 @@ function readBackend(/** @type {Backend["variables"]} */ variables) {
   return { config: { ...config, main }, site: path.resolve(config.assets?.directory ?? ""), variables, v8Flags };
 }
 
-/** Changes when workerd must restart. A new site needs no restart. */
+/**
+ * Returns a fingerprint of the configuration and the Worker build, which changes whenever workerd must restart. A
+ * rebuilt site does not need a restart.
+ */
 function fingerprintOf(/** @type {Backend} */ { config }) {
   return JSON.stringify([config, buildOf(config.main)]);
 }

@@ -1,12 +1,18 @@
-// Turns the site's page `/verify/` into the module that `conclave/worker` serves.
+// Turns the site's `/verify/` page into the module that `conclave/worker` serves.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 
-/** The page's policy has the hashes of its script and its style, so those must stay as they are. */
+/**
+ * Matches inline scripts and styles, which must stay unchanged because the page's Content Security Policy lists their
+ * hashes.
+ */
 const HASHED = /(<script[^]*?<\/script>|<style[^]*?<\/style>)/;
 
-/** An app's domain has none of our other pages, so the menu and the links to them go. */
+/**
+ * Writes the HTML file `page` as a module that exports it as a string. Removes the site's navigation and links to its
+ * other pages, which do not exist on an app's domain.
+ */
 export function writeVerifyPage(/** @type {string} */ page, /** @type {string} */ module) {
   const parts = fs.readFileSync(page, "utf8").split(HASHED);
   const html = parts.map((part) => (HASHED.test(part) ? part : withoutSite(part))).join("");

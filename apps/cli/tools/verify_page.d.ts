@@ -1,4 +1,5 @@
-// `verify_module.mjs` writes this module when a release is packed. This file lets the type check run without one.
+// Declares the module that `verify_module.mjs` generates when a release is packed, so that type checking works without
+// a release.
 
 declare module "#verify-page" {
   const html: string;

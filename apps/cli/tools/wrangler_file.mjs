@@ -1,7 +1,7 @@
 // Reads the checkout's wrangler.toml for workerd.
 //
-// Cloudflare, `wrangler dev` and the local server share this file. An unknown key is an error, because ignoring it could
-// make the local Worker behave differently.
+// Cloudflare, `wrangler dev` and the local server share this file. An unknown key is an error, because ignoring it
+// could make the local Worker behave differently.
 
 /** @import { WorkerConfig } from "../shared/runtime_config.mjs" */
 import fs from "node:fs";
@@ -13,17 +13,20 @@ import { Failure, messageOf } from "../shared/failure.mjs";
 const REQUIRED = ["name", "main", "compatibility_date"];
 const OPTIONAL = ["compatibility_flags", "vars", "durable_objects", "migrations", "assets"];
 
-/** Keys for building, deploying or monitoring. workerd has no R2: without a bucket, old bodies go to archive objects. */
+/**
+ * Keys that only affect building, deploying or monitoring. `r2_buckets` is also ignored, because workerd has no R2:
+ * without a bucket, old envelope bodies are archived in Durable Objects.
+ */
 const IGNORED =
   `$schema account_id base_dir build dev env find_additional_modules keep_vars limits logpush minify no_bundle
   observability placement preserve_file_names preview_urls r2_buckets ratelimits route routes rules send_metrics
   tail_consumers upload_source_maps workers_dev`.split(/\s+/);
 
-/** Migrations that move or remove storage. */
+/** The migration kinds that move or delete storage, which the local server does not support. */
 const NOT_MIGRATED = ["renamed_classes", "transferred_classes", "deleted_classes"];
 
 /**
- * Returns all keys of the file, with an absolute `main`. The error names a key that is missing or not supported.
+ * Parses wrangler.toml and makes its `main` path absolute. Throws an error that names any missing or unsupported key.
  * @returns {WorkerConfig & { build?: object }}
  */
 export function readWranglerFile(file = "wrangler.toml") {
@@ -50,7 +53,7 @@ function check(/** @type {WorkerConfig} */ config) {
       `the local server does not support \`${unsupported}\`: remove it, or add it to apps/cli/shared/runtime_config.mjs`,
     );
   }
-  // JSON has no dates.
+  // Variables reach workerd as JSON, which cannot represent TOML dates.
   const dated = Object.entries(config.vars ?? {}).find(([, value]) => hasDate(value));
   if (dated) throw new Error(`write the date in vars.${dated[0]} as a string`);
 }

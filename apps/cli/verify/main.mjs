@@ -1,4 +1,5 @@
-// `conclave verify`: checks an exported history, and reports in the same words as the site's page.
+// `conclave verify`: checks an exported history, and prints a report with the same wording as the site's verification
+// page.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -23,7 +24,8 @@ export const main = defineCommand(
       "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed its end, 5 if the report warns,\n4 if no --key was given, and 1 if a file is not valid or is the wrong one.\nA note on a message does not change the exit status, so read the messages that matter to you.",
   },
   async (options, file, attached) => {
-    // A fingerprint is never a file name: a forger could send a file of that name, with another key inside.
+    // Never treat a fingerprint as a file name, because a forger could send a file with that name that contains a
+    // different key.
     const key = options.key === undefined || isKeyText(options.key) ? options.key : readKey(options.key);
     const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
     const report = await checkExport(evidence, { key, files }).catch(asUsage);
@@ -37,7 +39,7 @@ function asUsage(error) {
   throw error instanceof ConclaveError && error.code === "invalid-options" ? new UsageFailure(error.message) : error;
 }
 
-/** Opens a file under its own name, which the report uses as its label. */
+/** Opens a file as a blob with a `name` property, which the report uses as its label. */
 async function openFile(/** @type {string} */ file) {
   if (!fs.existsSync(file) || !fs.statSync(file).isFile()) throw new Failure(`there is no file ${file}`);
   return Object.assign(await fs.openAsBlob(file), { name: path.basename(file) });

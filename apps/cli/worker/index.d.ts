@@ -1,34 +1,36 @@
-/** The backend inside your own Worker. See the guide "Add Conclave to your Worker". */
+/** Runs the backend inside your own Worker. See the guide "Add Conclave to your Worker". */
 import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
 
 /**
- * Who sent a request. `user` is any text of 1 to 256 bytes that the user cannot choose. `agent` vouches for a program, which may
- * then register that name. With `null`, the deployment's other credentials decide.
+ * The identity of a request's sender. `user` is an id of 1 to 256 bytes, which users must not be able to choose
+ * themselves. `agent` vouches for a program, which may then register that name. `null` defers to the deployment's other
+ * credentials.
  */
 export type Login = { readonly user: string } | { readonly agent: string } | null | undefined;
 
 /** The options of {@link routeConclave}. */
 export interface RouteOptions {
-  /** The path under which the backend is served, and the client's `url`. The default is `"/conclave"`. */
+  /** The path under which the backend is served, which the client uses as its `url`. Defaults to `"/conclave"`. */
   readonly prefix?: string | undefined;
   /**
-   * Finds the caller in your own session. The request has the URL and the headers, but no body. A client's `credential` is in
-   * its `authorization` header.
+   * Identifies the caller using your own session handling. The request includes the URL and headers, but no body. A
+   * client's `credential` arrives in the `authorization` header.
    *
-   * It is called for every call, also for each call on a WebSocket, so keep it quick. If it throws, the call fails with
-   * `UNAVAILABLE`. With this option, pages of other origins are refused unless `CONCLAVE_ALLOWED_ORIGINS` lists them.
+   * It runs for every call, including each call on a WebSocket, so keep it fast. If it throws, the call fails with
+   * `UNAVAILABLE`. When this option is set, cross-origin requests are rejected unless `CONCLAVE_ALLOWED_ORIGINS` lists
+   * their origin.
    *
-   * It is not called for the transfer of a file: an upload has a ticket from an earlier call, and a download is encrypted. A user
-   * never gets the operator's commands.
+   * It does not run for file transfers, because an upload carries a ticket from an earlier call and downloads are
+   * encrypted. It never grants access to the operator's commands.
    */
   readonly authenticate?: ((request: Request) => Login | Promise<Login>) | undefined;
 }
 
 /**
- * Answers a request for the backend or for the page `PREFIX/verify/`. Resolves with `null` for every other request, and has then
- * not read its body.
+ * Handles a request for the backend or for the `PREFIX/verify/` page. Resolves to `null` for any other request, leaving
+ * its body unread.
  *
- * @throws TypeError for a wrong or unknown option.
+ * @throws TypeError if an option is invalid or unknown.
  *
  * @example
  * ```ts
@@ -46,12 +48,12 @@ export function routeConclave(
 ): Promise<Response | null>;
 
 /**
- * Suspends a user with all devices, until {@link resumeUser}. Safe to repeat.
- * The backend refuses the user's calls within about ten seconds.
+ * Suspends a user and all their devices until {@link resumeUser} is called. Idempotent. The backend starts rejecting
+ * the user's calls within about ten seconds.
  *
- * @param user `user:` and the id that your login gives. The user need not have a device yet.
- * @throws TypeError if `user` has another form. Error if the id has more than 256 bytes, if the Registry does not answer, or if 1,000
- * callers are suspended.
+ * @param user `user:` followed by the id from your login. The user need not have a device yet.
+ * @throws TypeError if `user` is not in that form. Error if the id is longer than 256 bytes, if the Registry does not
+ *   respond, or if 1,000 callers are already suspended.
  */
 export function suspendUser(
   user: `user:${string}`,
@@ -59,7 +61,10 @@ export function suspendUser(
   ctx: { waitUntil(promise: Promise<unknown>): void },
 ): Promise<void>;
 
-/** Lifts a user's suspension, also one by the operator. Safe to repeat. It has the arguments and errors of {@link suspendUser}. */
+/**
+ * Lifts a user's suspension, even one imposed by the operator. Idempotent. Takes the same arguments and throws the same
+ * errors as {@link suspendUser}.
+ */
 export const resumeUser: typeof suspendUser;
 
 /** Records names and devices. Export it from your Worker, and bind it as `ConclaveRegistry`. */
@@ -72,7 +77,8 @@ export class ConclaveSequencer extends DurableObject {}
 export class ConclaveShard extends DurableObject {}
 
 /**
- * Serves the `AgentObject`s of your Worker, which then need no address, credential or token. Export it; it needs no binding.
- * **Never pass an outside request to it:** its caller may take any free name.
+ * The entrypoint through which your Worker's own `AgentObject`s reach the backend without an address, credential or
+ * token. Export it from your Worker; it needs no binding. **Never forward an external request to it,** because its
+ * caller can register any unused name.
  */
 export class ConclaveEntrypoint extends WorkerEntrypoint {}

@@ -1,7 +1,8 @@
 // @ts-check
-// `conclave/worker`: the backend inside an app's own Worker. `index.d.ts` documents the exports. Start at `routeConclave`.
+// `conclave/worker`: runs the backend inside an app's own Worker. `index.d.ts` documents the exports. Start at
+// `routeConclave`.
 //
-// `#backend` is the built Worker of `edge/`, the same file that `conclave dev` and a bundle run.
+// `#backend` is the Worker built from `edge/`, the same file that `conclave dev` and bundles run.
 
 /** @import { RouteOptions } from "./index.js" */
 import { WorkerEntrypoint } from "cloudflare:workers";
@@ -10,7 +11,10 @@ import verifyPage from "#verify-page";
 import { exact, Mount } from "./mount.js";
 import { AGENT_NAME_HEADER, withOwnAgents } from "./own_agents.js";
 
-/** The page has the rest of its policy in a `<meta>`, where `frame-ancestors` is not allowed. */
+/**
+ * The response headers for the verification page. The rest of its Content Security Policy is in a `<meta>` tag, where
+ * `frame-ancestors` is not allowed.
+ */
 const VERIFY_HEADERS = {
   "content-type": "text/html; charset=utf-8",
   "content-security-policy": "frame-ancestors 'none'",
@@ -45,7 +49,10 @@ const suspension = (isSuspended) => async (address, env, ctx) => {
 export const suspendUser = suspension(true);
 export const resumeUser = suspension(false);
 
-/** No HTTP request reaches a named entrypoint. So the caller is the Worker's own code, and the name in its header is believed. */
+/**
+ * Serves the backend to the Worker's own agents. External HTTP requests cannot reach a named entrypoint, so the agent
+ * name in the request header is trusted.
+ */
 export class ConclaveEntrypoint extends WorkerEntrypoint {
   /** @param {Request} request */
   fetch(request) {

@@ -1,9 +1,10 @@
 // @ts-check
-// Decides which requests of an app's Worker belong to the backend, and how the app is asked for their user.
+// Decides which requests to an app's Worker belong to the backend, and adapts the app's `authenticate` callback for the
+// backend.
 
 /** @import { RouteOptions } from "./index.js" */
 
-/** The paths of `edge/src/router.rs`: an RPC, an uploaded file, an operator's command and the metrics. */
+/** Matches the paths that `edge/src/router.rs` serves: RPCs, uploaded files, operator commands and metrics. */
 const BACKEND_PATH = /^\/((xmtp|conclave|grpc)(\.\w+)+\/\w+|files\/[0-9a-f]{64}|operator\/[\w-]+|metrics)$/;
 const VERIFY_PATH = /^\/verify\/?$/;
 const PREFIX = /^(\/[\w~-][\w.~-]*)*\/?$/;
@@ -13,7 +14,8 @@ export class Mount {
   #authenticate;
 
   /**
-   * Throws a `TypeError` for a wrong or unknown option. A misspelt `authenticate` must not pass for an app without a login.
+   * Validates the options of `routeConclave`, throwing a `TypeError` for an invalid or unknown one. A misspelt
+   * `authenticate` would otherwise look like an app without a login.
    * @param {RouteOptions} options
    */
   constructor({ prefix = "/conclave", authenticate, ...others }) {
@@ -28,7 +30,8 @@ export class Mount {
   }
 
   /**
-   * Returns nothing for a request that is the app's. The backend gets its `url` without the prefix.
+   * Returns where to route a request, or `undefined` if the app should handle it. For the backend, `url` has the prefix
+   * stripped.
    * @param {string} address @returns {{ to: "backend", url: string } | { to: "verify" } | undefined}
    */
   route(address) {
@@ -40,14 +43,16 @@ export class Mount {
   }
 
   /**
-   * Returns the function that the backend calls for each call that `request` carries, or nothing if the app has no login.
+   * Returns the callback with which the backend authenticates each call carried by `request`, or `undefined` if the app
+   * has no login.
    * @param {Request} request
    */
   loginOf(request) {
     const authenticate = this.#authenticate;
     if (authenticate === undefined) return undefined;
     return async (/** @type {string | undefined} */ authorization) => {
-      // A page cannot set headers on a WebSocket, so its credential arrives in another way. The body is the backend's.
+      // Browsers cannot set headers on a WebSocket, so the backend passes in a credential that arrived separately. The
+      // body is left for the backend to read.
       const headers = new Headers(request.headers);
       if (authorization) headers.set("authorization", authorization);
       return exact((await authenticate(new Request(request.url, { method: request.method, headers }))) ?? null);
@@ -56,7 +61,8 @@ export class Mount {
 }
 
 /**
- * On its way into WebAssembly, each lone surrogate of a text becomes U+FFFD. Two users would then have one id.
+ * Returns `login` unchanged, or throws if its user id contains a lone surrogate. Lone surrogates become U+FFFD when a
+ * string is passed to WebAssembly, so two users could end up with the same id.
  * @template {object | null} Login @param {Login} login
  */
 export function exact(login) {

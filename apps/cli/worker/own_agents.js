@@ -1,22 +1,26 @@
 // @ts-check
-// Wakes the `AgentObject`s of the same Worker through their bindings. On Cloudflare a Worker cannot fetch its own address.
+// Wakes `AgentObject`s in the same Worker through their bindings, because a Worker on Cloudflare cannot fetch its own
+// URL.
 //
-// The other half is web-client/ts/cloudflare/own_backend.ts.
+// The client-side counterpart is web-client/ts/cloudflare/own_backend.ts.
 
-/** Names the calling agent in a request to `ConclaveEntrypoint`. */
+/** The header that identifies the calling agent in a request to `ConclaveEntrypoint`. */
 export const AGENT_NAME_HEADER = "conclave-own-agent";
 
-/** Such an agent's webhook is `https://HOST/OBJECT_ID`. No name under `.invalid` ever resolves. */
+/**
+ * The placeholder host for the webhooks of agents in this Worker: `https://HOST/OBJECT_ID`. Names under `.invalid`
+ * never resolve.
+ */
 const HOST = "conclave.invalid";
 
-/** The status after which the backend deletes a webhook. */
+/** The HTTP status that makes the backend delete a webhook. */
 const GONE = 410;
 
 /** @type {WeakMap<object, object>} */
 const extended = new WeakMap();
 
 /**
- * Returns the Worker's bindings, with webhooks to its own agents allowed and delivered.
+ * Returns the Worker's bindings, extended to allow webhooks to its own agents and deliver them directly.
  * @param {{ CONCLAVE_PUSH_WEBHOOK_DOMAINS?: unknown }} env
  */
 export function withOwnAgents(env) {
@@ -33,15 +37,19 @@ export function withOwnAgents(env) {
   return found;
 }
 
-/** A value that is no text stays as it is, so that the backend reports it. */
+/**
+ * Appends `HOST` to the list of allowed webhook domains. A non-string value is returned unchanged, so that the backend
+ * reports it as invalid.
+ */
 function withHost(/** @type {unknown} */ domains) {
   if (typeof domains !== "string") return domains;
   return domains === "" ? HOST : `${domains},${HOST}`;
 }
 
 /**
- * Any caller can register such a webhook. So it needs the id of an object, which cannot be guessed. It reaches only a method
- * that no other class has, never `fetch`, and that method checks the signature.
+ * Delivers a webhook to the Durable Object whose id is the URL's path. Any caller can register such a webhook, so there
+ * are three safeguards: object ids are unguessable, delivery uses a method that only agent objects have (never
+ * `fetch`), and that method verifies the signature.
  * @param {object} env @param {string} url @param {RequestInit} init
  */
 async function deliver(env, url, { method, headers, body }) {
@@ -52,7 +60,8 @@ async function deliver(env, url, { method, headers, body }) {
 
 /** @returns {{ conclaveWebhook(request: Request): Promise<number> } | undefined} */
 function objectWithId(/** @type {object} */ env, /** @type {string} */ id) {
-  // By its shape, because a wrapper may hide its class. A service binding seems to have every method.
+  // Detect namespaces by duck typing, because a wrapper may hide the class. The second check excludes service bindings,
+  // which appear to have every method.
   const isNamespace = (/** @type {unknown} */ value) =>
     typeof Object(value).idFromString === "function" && Object(value).conclaveNoSuchMethod === undefined;
   for (const namespace of Object.values(env).filter(isNamespace)) {

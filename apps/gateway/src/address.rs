@@ -1,4 +1,4 @@
-//! Finds the client's address, also behind trusted proxies (RATE-002, RATE-003).
+//! Determines the client's IP address, including behind trusted proxies (RATE-002, RATE-003).
 
 use std::{
     net::{IpAddr, Ipv6Addr, SocketAddr},
@@ -8,7 +8,8 @@ use std::{
 use hyper::{HeaderMap, header::HeaderValue};
 use ipnet::IpNet;
 
-/// The networks whose `X-Forwarded-For` header is believed. The text is a list such as `10.0.0.0/8,::1`.
+/// The networks whose `X-Forwarded-For` headers are trusted. Parsed from a comma-separated list such as
+/// `10.0.0.0/8,::1`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TrustedProxies(Vec<IpNet>);
 
@@ -44,7 +45,8 @@ impl TrustedProxies {
 
     /// Returns the address of the client that sent a request through `peer`.
     pub(crate) fn client(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
-        // Split bytes, not text: a client could make the whole header unreadable with one byte on the left.
+        // Split the header as bytes rather than text, or a client could make all of it unreadable by
+        // prepending one invalid byte.
         let values = headers.get_all("x-forwarded-for").iter();
         let mut entries = values.flat_map(|value| value.as_bytes().split(|byte| *byte == b','));
         let mut client = peer;
@@ -60,7 +62,8 @@ impl TrustedProxies {
     }
 }
 
-/// Reads an entry of `X-Forwarded-For`. Some load balancers add the port, or put brackets around IPv6.
+/// Parses an `X-Forwarded-For` entry. Some load balancers append the port or put brackets around an IPv6
+/// address.
 fn forwarded_address(entry: &[u8]) -> Option<IpAddr> {
     let text = str::from_utf8(entry.trim_ascii()).ok()?;
     let bare = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
@@ -68,12 +71,13 @@ fn forwarded_address(entry: &[u8]) -> Option<IpAddr> {
     bare.unwrap_or(text).parse().ok().or_else(with_port)
 }
 
-/// The unit that limits count: an IPv4 address, or the first 64 bits of an IPv6 address.
+/// The key for per-client limits: an IPv4 address, or the /64 prefix of an IPv6 address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Client(IpAddr);
 
 impl Client {
-    /// The /48 network of an IPv6 client. One customer often owns all of it.
+    /// Returns the /48 network of an IPv6 client, which often belongs to a single customer, or `None` for
+    /// IPv4.
     pub(crate) fn site(self) -> Option<Ipv6Addr> {
         match self.0 {
             IpAddr::V6(address) => Some(Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 80))),
@@ -91,7 +95,8 @@ impl From<IpAddr> for Client {
     }
 }
 
-/// Tells the backend the client's address in Cloudflare's header, replacing any value from the client.
+/// Passes the client's address to the backend in Cloudflare's `cf-connecting-ip` header, replacing any value
+/// from the client.
 pub(crate) fn set_client_header(headers: &mut HeaderMap, address: IpAddr) {
     let value = HeaderValue::try_from(address.to_string()).expect("an address is visible ASCII");
     headers.insert("cf-connecting-ip", value);

@@ -1,4 +1,5 @@
-//! Forwards a request to the backend and returns the response in the client's protocol. Start at `Calls::answer`.
+//! Forwards a request to the backend and returns the response in the client's protocol. Start at
+//! `Calls::answer`.
 
 use std::{convert::Infallible, net::IpAddr, sync::Arc};
 
@@ -31,21 +32,21 @@ use crate::{
     upstream::Backend,
 };
 
-/// The other end of a connection.
+/// The remote end of an accepted connection.
 #[derive(Debug)]
 pub(crate) struct Peer {
     pub(crate) address: IpAddr,
-    /// Counts the connection.
+    /// Counts the connection against the connection limits until dropped.
     pub(crate) _permit: Permit,
 }
 
-/// An admitted call. It counts towards the limits until this is dropped.
+/// A guard for an admitted call, which counts against the call limits until dropped.
 #[derive(Debug)]
 pub(crate) struct AdmittedCall {
     /// The client's address.
     address: IpAddr,
     _call: Permit,
-    /// A WebSocket outlives the task that served its connection.
+    /// Keeps the connection's permit alive, because a WebSocket outlives the task that served its connection.
     _connection: Arc<Peer>,
 }
 
@@ -72,7 +73,8 @@ impl Calls {
         }
     }
 
-    /// Handles a request of any kind. If the client disconnects, the future is dropped, which cancels all its work.
+    /// Handles a request of any kind. If the client disconnects, the future is dropped, which cancels all its
+    /// work.
     pub(crate) async fn answer(
         self: Arc<Self>,
         request: Request<Incoming>,
@@ -89,7 +91,7 @@ impl Calls {
         })
     }
 
-    /// Acquires a call permit. Fails during shutdown or beyond the client's quota.
+    /// Acquires a call permit. Fails during shutdown or if the client has used up its quota.
     fn admit(&self, peer: Arc<Peer>, headers: &HeaderMap) -> Result<AdmittedCall, Status> {
         if self.drain.has_begun() {
             return Err(shutting_down());
@@ -106,7 +108,7 @@ impl Calls {
         })
     }
 
-    /// Starts to collect the messages of an admitted WebSocket. They use the same memory as request bodies.
+    /// Creates the message buffer for an admitted WebSocket. It shares a memory budget with request bodies.
     pub(crate) fn socket_messages(&self, admitted: &AdmittedCall) -> Messages {
         let max_bytes = self.settings.max_socket_message_bytes;
         Messages::new(self.upload_bytes.clone(), admitted.address.into(), max_bytes)
@@ -119,7 +121,8 @@ impl Calls {
         admitted: &AdmittedCall,
     ) -> Result<Response<Incoming>, legacy::Error> {
         set_client_header(request.headers_mut(), admitted.address);
-        // A stream's announced length is not checked, so it must not decide how long others at its address wait.
+        // A stream's declared length is unverified, so it must not affect how long other calls from the same
+        // address are throttled.
         let bytes = if request.uri().path() == BIDIRECTIONAL_PATH {
             0
         } else {
@@ -220,8 +223,8 @@ impl Calls {
     }
 }
 
-/// Returns the client's deadline plus a grace period, in which the backend can report the timeout itself. A malformed
-/// header is left for the backend to reject.
+/// Returns the client's deadline plus a grace period, in which the backend can report the timeout itself. A
+/// malformed header is left for the backend to reject.
 fn deadline_of(kind: Kind, headers: &HeaderMap) -> Option<Instant> {
     if !matches!(kind, Kind::Native | Kind::Web(_)) {
         return None;
@@ -230,7 +233,7 @@ fn deadline_of(kind: Kind, headers: &HeaderMap) -> Option<Instant> {
     Instant::now().checked_add(timeout)?.checked_add(DEADLINE_GRACE)
 }
 
-/// The response to a request that the backend did not answer.
+/// Builds the error response for a request that received no response from the backend.
 pub(crate) fn no_answer(kind: Kind, error: &legacy::Error, log: CallLog) -> Response<Body> {
     let status = Status::unavailable(if error.is_connect() {
         "the backend cannot be reached"
@@ -240,7 +243,8 @@ pub(crate) fn no_answer(kind: Kind, error: &legacy::Error, log: CallLog) -> Resp
     reply::failure(kind, &status, StatusCode::BAD_GATEWAY, log, Some(error))
 }
 
-/// Returns when the backend must start responding. A client's deadline can only make this earlier.
+/// Returns the time by which the backend must start responding. A client's deadline can only make this
+/// earlier.
 fn begin_by(now: Instant, deadline: Option<Instant>) -> Instant {
     let longest = now + ANSWER_WITHIN;
     deadline.map_or(longest, |deadline| deadline.min(longest))

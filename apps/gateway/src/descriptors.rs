@@ -1,17 +1,19 @@
-//! Fits the gateway's limits to the number of files that the process may open.
+//! Fits the gateway's limits to the process's file descriptor limit.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::settings::{MAX_IDLE, Settings};
 
-/// Descriptors for the listener, the log, certificates and tokio, and for idle backend connections.
+/// The number of file descriptors reserved for the listener, the log, certificates, tokio and idle backend
+/// connections.
 const RESERVED: usize = 64 + MAX_IDLE;
 
 impl Settings {
-    /// Raises the process's limit on open files as far as it may, and lowers the connection and call limits to fit it.
+    /// Raises the process's limit on open files to its hard limit, and lowers the connection and call limits
+    /// to fit.
     pub fn fit_to_descriptors(&mut self) {
         let maximum = getrlimit(Resource::Nofile).maximum;
-        // macOS refuses an unlimited number. The limit then stays as it is.
+        // Ignore failure: macOS rejects an unlimited value, in which case the current limit stays in effect.
         let _ = setrlimit(
             Resource::Nofile,
             Rlimit {
@@ -26,7 +28,8 @@ impl Settings {
 
     fn fit_to(&mut self, descriptors: usize) {
         let usable = descriptors - RESERVED.min(descriptors / 2);
-        // A call also uses a descriptor in workerd. With the same limit, workerd keeps two thirds for itself.
+        // Each call also uses a descriptor in workerd. Assuming that workerd has the same limit, this leaves
+        // it two thirds for its own use.
         self.max_calls = self.max_calls.min(usable / 3);
         self.max_connections = self.max_connections.min(usable - self.max_calls);
     }

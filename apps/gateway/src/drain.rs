@@ -34,12 +34,13 @@ impl Drain {
         }
     }
 
-    /// Starts the shutdown. The port closes, and running calls get `Settings::drain_within` to finish.
+    /// Starts a graceful shutdown. The listener closes, and calls in flight have `Settings::drain_within` to
+    /// finish.
     pub fn begin(&self) {
         self.advance(Phase::Draining);
     }
 
-    /// Moves to a later phase. Ignores an earlier one.
+    /// Advances to phase `to`. Does nothing if the shutdown has already reached it.
     pub(crate) fn advance(&self, to: Phase) {
         self.phase.send_if_modified(|phase| {
             let is_later = to > *phase;
@@ -62,7 +63,7 @@ pub(crate) struct DrainWatch {
 }
 
 impl DrainWatch {
-    /// Whether new work is refused.
+    /// Returns whether shutdown has started, in which case new work is rejected.
     pub(crate) fn has_begun(&self) -> bool {
         *self.phase.borrow() >= Phase::Draining
     }

@@ -31,13 +31,14 @@ const OF_ONE_CONNECTION: [HeaderName; 8] = [
     EXPECT,
 ];
 
-/// Whether a header shows that a proxy has passed the request on.
+/// Returns whether the header indicates that a proxy has forwarded the request.
 fn shows_a_proxy(name: &HeaderName) -> bool {
     let name = name.as_str();
     name.starts_with("x-forwarded-") || matches!(name, "forwarded" | "via" | "x-real-ip")
 }
 
-/// Removes the hop-by-hop headers, including those listed in `connection`. A caller cannot hide its proxy that way.
+/// Removes the hop-by-hop headers, including those listed in `connection`. Proxy headers are kept even if
+/// listed, so that a caller cannot hide that it came through a proxy.
 pub(crate) fn remove_fields_of_one_connection(headers: &mut HeaderMap) {
     let named: Vec<HeaderName> = headers
         .get_all(CONNECTION)
@@ -69,10 +70,10 @@ pub(crate) fn to_upstream(parts: &mut request::Parts, kind: Kind, upstream: &Aut
         parts.headers.insert(HOST, host);
     }
     if let Some(upgrade) = upgrade {
-        // An upgrade is forwarded without a body. Given a length, the backend would mistake the next bytes on the
-        // connection for the body.
+        // An upgrade is forwarded without a body. Given a length, the backend would mistake the next bytes on
+        // the connection for the body.
         parts.headers.remove(CONTENT_LENGTH);
-        // A compressed message of 30 KiB could grow to 30 MiB in the backend.
+        // Disable WebSocket compression, because a 30 KiB message could inflate to 30 MiB in the backend.
         parts.headers.remove(SEC_WEBSOCKET_EXTENSIONS);
         parts
             .headers
@@ -80,7 +81,8 @@ pub(crate) fn to_upstream(parts: &mut request::Parts, kind: Kind, upstream: &Aut
         parts.headers.insert(UPGRADE, upgrade);
     }
     if parts.version == Version::HTTP_10 {
-        // A bare `proxy_pass` of nginx adds no header, and only its HTTP/1.0 shows that the caller may be far away.
+        // A bare nginx `proxy_pass` adds no proxy header, so its use of HTTP/1.0 is the only sign that the
+        // caller may be remote.
         parts
             .headers
             .append(VIA, HeaderValue::from_static("1.0 conclave-gateway"));
@@ -123,7 +125,7 @@ pub(crate) fn to_native(headers: &mut HeaderMap) {
     headers.insert(CONTENT_TYPE, NATIVE_CONTENT_TYPE);
 }
 
-/// Converts to HTTP trailers, skipping entries that are invalid in HTTP.
+/// Converts gRPC trailers to HTTP trailers, skipping entries that are invalid in HTTP.
 pub(crate) fn trailer_map(trailers: &Trailers) -> HeaderMap {
     let mut map = HeaderMap::new();
     for (name, value) in trailers.iter() {

@@ -9,9 +9,9 @@ use hyper::{
 /// The kind of a request, which decides how it is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// A call in native gRPC, to be translated.
+    /// A native gRPC call, which is translated to gRPC-Web.
     Native,
-    /// A call in gRPC-Web, which passes through.
+    /// A gRPC-Web call, which is passed through.
     Web(Encoding),
     /// A WebSocket upgrade. Upgrades to other protocols are ignored, and those requests are handled normally.
     Upgrade,
@@ -46,7 +46,7 @@ impl Kind {
     }
 }
 
-/// A header as text.
+/// Returns a header's value as a string, or `None` if it is missing or not visible ASCII.
 pub(crate) fn text(headers: &HeaderMap, name: impl hyper::header::AsHeaderName) -> Option<&str> {
     headers.get(name)?.to_str().ok()
 }
@@ -71,12 +71,12 @@ fn native<B>(request: &Request<B>, content_type: &str) -> Kind {
     }
 }
 
-/// The media type without its parameters.
+/// Returns the media type without its parameters.
 fn media_type(content_type: &str) -> &str {
     content_type.split(';').next().unwrap_or_default().trim()
 }
 
-/// Whether the content type is native gRPC with protobuf messages.
+/// Returns whether the content type is native gRPC with protobuf messages.
 fn is_native(content_type: &str) -> bool {
     let media_type = media_type(content_type);
     ["application/grpc", "application/grpc+proto"]
@@ -84,7 +84,7 @@ fn is_native(content_type: &str) -> bool {
         .any(|name| media_type.eq_ignore_ascii_case(name))
 }
 
-/// Whether the content type is native gRPC with any message format.
+/// Returns whether the content type is native gRPC with any message format.
 fn is_any_native(content_type: &str) -> bool {
     let media_type = media_type(content_type).to_ascii_lowercase();
     media_type == "application/grpc" || media_type.starts_with("application/grpc+")

@@ -1,17 +1,19 @@
 #![forbid(unsafe_code)]
-//! A proxy that serves native gRPC, gRPC-Web and the site on one port. It runs in front of workerd, which supports only
-//! HTTP/1.1 and gRPC-Web.
+//! A proxy that serves native gRPC, gRPC-Web and the site on one port. It runs in front of workerd, which
+//! supports only HTTP/1.1 and gRPC-Web.
 //!
-//! Native gRPC is translated; all other traffic passes through. Both protocols frame messages the same way, so only the
-//! status and trailers are converted. Responses and bidirectional calls are streamed with backpressure.
+//! Native gRPC is translated; all other traffic passes through. Both protocols frame messages the same way,
+//! so only the status and trailers are converted. Responses and bidirectional calls are streamed with
+//! backpressure.
 //!
 //! - [`settings`]: options and fixed limits;
 //! - [`server`]: accepts HTTP/1.1 and HTTP/2 connections, using [`tls`] and [`protocol`] detection;
 //! - [`calls`]: handles a request (start here); [`kind`] classifies it and [`heads`] rewrites its headers;
 //! - [`request_body`], [`response_body`]: the two directions of a call; [`tunnel`]: WebSockets;
-//! - [`upload`]: reads a request completely before it is forwarded; [`socket_messages`] does so for a WebSocket's
-//!   messages, which [`socket_frames`] finds;
-//! - [`address`]: identifies a client; [`quota`] and [`throttle`] limit it; [`descriptors`] sets the totals;
+//! - [`upload`]: buffers a whole request before it is forwarded; [`socket_messages`] does the same for
+//!   WebSocket messages, whose frames [`socket_frames`] parses;
+//! - [`address`]: identifies a client; [`quota`] and [`throttle`] limit each client; [`descriptors`] sets the
+//!   overall limits;
 //! - [`upstream`]: the connection pool to the backend;
 //! - [`reply`]: responses that the gateway generates itself;
 //! - [`log`]: logging to standard error;

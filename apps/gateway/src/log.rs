@@ -1,4 +1,4 @@
-//! Writes the gateway's log to standard error: one line for each event, with the time and a level.
+//! Writes the gateway's log to standard error: one line per event, with a timestamp and a level.
 
 use std::{
     error::Error,
@@ -11,10 +11,10 @@ use std::{
 use chrono::{DateTime, SecondsFormat, Utc};
 use conclave_grpc_web::{Code, Status};
 
-/// The most characters of a path that are logged. The caller chooses the path.
+/// The length at which logged paths are truncated, because the client controls the path.
 const PATH_CHARACTERS_MAX: usize = 128;
 
-/// The most calls logged in a second. Any client can make calls fail, and must not fill the disk that way.
+/// The maximum number of calls logged per second, so that a client cannot fill the disk by making calls fail.
 const CALLS_PER_SECOND_MAX: u32 = 100;
 
 static CALL_LINES: Mutex<LineLimiter> = Mutex::new(LineLimiter {
@@ -22,7 +22,7 @@ static CALL_LINES: Mutex<LineLimiter> = Mutex::new(LineLimiter {
     lines: 0,
 });
 
-/// Counts the lines of the current second.
+/// A rate limiter that counts log lines in one-second windows.
 struct LineLimiter {
     since: Option<Instant>,
     lines: u32,
@@ -56,12 +56,12 @@ pub fn error(message: impl Display) {
 
 fn write(level: &str, message: &dyn Display) {
     let time = DateTime::<Utc>::from(SystemTime::now()).to_rfc3339_opts(SecondsFormat::Millis, true);
-    // One write, so that workerd's output cannot split the line.
+    // Emit the line in a single write, so that workerd's output cannot interleave with it.
     let line = format!("{time} gateway {level}: {message}\n");
     eprint!("{line}");
 }
 
-/// Logs why a call ended without a status from the backend.
+/// The context for logging why a call ended without a status from the backend.
 #[derive(Debug)]
 pub(crate) struct CallLog {
     path: String,
@@ -70,7 +70,7 @@ pub(crate) struct CallLog {
 }
 
 impl CallLog {
-    /// Creates the log of one request. `path` must not include the query string.
+    /// Creates the log context for one request. `path` must not include the query string.
     pub(crate) fn new(path: &str) -> CallLog {
         CallLog {
             path: path.escape_default().take(PATH_CHARACTERS_MAX).collect(),
@@ -78,7 +78,8 @@ impl CallLog {
         }
     }
 
-    /// Logs the status and the errors behind it. A client that left is not a fault.
+    /// Logs the status with which the call ended, and its chain of causes. Cancellation by the client is
+    /// logged as info rather than as an error.
     pub(crate) fn ended(&self, status: &Status, cause: Option<&dyn Error>) {
         if !CALL_LINES
             .lock()

@@ -1,4 +1,4 @@
-//! `conclave-gateway`: one port for native gRPC, gRPC-Web and the site, in front of workerd.
+//! `conclave-gateway`: serves native gRPC, gRPC-Web and the site on one port, in front of workerd.
 
 use std::{net::SocketAddr, path::PathBuf, process::ExitCode, time::Duration};
 
@@ -15,7 +15,7 @@ use tokio::{
     signal::unix::{SignalKind, signal},
 };
 
-/// One port for native gRPC, gRPC-Web, WebSockets and the site, in front of workerd.
+/// Serves native gRPC, gRPC-Web, WebSockets and the site on one port, in front of workerd.
 #[derive(Debug, Parser)]
 #[command(
     name = "conclave-gateway",
@@ -28,7 +28,7 @@ use tokio::{
         grpc.health.v1.Health through this port. SIGTERM and SIGINT shut down gracefully; SIGHUP reloads the certificate."
 )]
 struct Arguments {
-    /// The address and port to listen on; port 0 takes a free one.
+    /// The address and port to listen on. Port 0 picks a free port.
     #[arg(
         long,
         env = "CONCLAVE_GATEWAY_LISTEN",
@@ -39,7 +39,8 @@ struct Arguments {
     /// Where workerd listens, as http://HOST:PORT.
     #[arg(long, env = "CONCLAVE_GATEWAY_UPSTREAM", value_name = "URL")]
     upstream: Upstream,
-    /// The certificate chain in PEM, the server's own certificate first. Without it there is no TLS.
+    /// The certificate chain in PEM format, starting with the server's own certificate. Omit it to disable
+    /// TLS.
     #[arg(
         long,
         env = "CONCLAVE_GATEWAY_TLS_CERTIFICATE",
@@ -47,7 +48,7 @@ struct Arguments {
         requires = "tls_key"
     )]
     tls_certificate: Option<PathBuf>,
-    /// The certificate's private key in PEM.
+    /// The certificate's private key in PEM format.
     #[arg(
         long,
         env = "CONCLAVE_GATEWAY_TLS_KEY",
@@ -55,7 +56,7 @@ struct Arguments {
         requires = "tls_certificate"
     )]
     tls_key: Option<PathBuf>,
-    /// Seconds that running calls get to finish after SIGTERM. Streams end immediately.
+    /// Seconds to wait for calls in flight to finish after SIGTERM. Streams end immediately.
     #[arg(long, env = "CONCLAVE_GATEWAY_DRAIN_SECONDS", default_value_t = DRAIN_WITHIN.as_secs(), value_name = "N",
           value_parser = clap::value_parser!(u64).range(..=3600))]
     drain_seconds: u64,
@@ -63,7 +64,7 @@ struct Arguments {
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_MESSAGE_BYTES", default_value_t = MAX_MESSAGE_BYTES, value_name = "N",
           value_parser = bounded::<MAX_MESSAGE_BYTES>)]
     max_message_bytes: usize,
-    /// Maximum size of a client's message on a WebSocket, in bytes. A longer one closes the socket.
+    /// Maximum size of a WebSocket message from a client, in bytes. A larger message closes the socket.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_SOCKET_MESSAGE_BYTES", default_value_t = MAX_SOCKET_MESSAGE_BYTES, value_name = "N",
           value_parser = bounded::<MAX_MESSAGE_BYTES>)]
     max_socket_message_bytes: usize,
@@ -75,24 +76,24 @@ struct Arguments {
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CALLS", default_value_t = MAX_CALLS, value_name = "N",
           value_parser = bounded::<MOST_AT_ONCE>)]
     max_calls: usize,
-    /// Maximum open connections of one IPv4 address or IPv6 /64 network.
+    /// Maximum open connections per IPv4 address or IPv6 /64 network.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CONNECTIONS_PER_ADDRESS", default_value_t = MAX_PER_ADDRESS, value_name = "N",
           value_parser = bounded::<MOST_AT_ONCE>)]
     max_connections_per_address: usize,
-    /// Maximum concurrent calls of one IPv4 address or IPv6 /64 network.
+    /// Maximum concurrent calls per IPv4 address or IPv6 /64 network.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_CALLS_PER_ADDRESS", default_value_t = MAX_PER_ADDRESS, value_name = "N",
           value_parser = bounded::<MOST_AT_ONCE>)]
     max_calls_per_address: usize,
-    /// Maximum memory for request bodies and WebSocket messages, in bytes. One address may use half.
+    /// Maximum memory for request bodies and WebSocket messages, in bytes. One address can use up to half.
     #[arg(long, env = "CONCLAVE_GATEWAY_MAX_UPLOAD_BYTES", default_value_t = MAX_UPLOAD_BYTES, value_name = "N",
           value_parser = bounded::<{ usize::MAX / 2 }>)]
     max_upload_bytes: usize,
-    /// Proxies whose X-Forwarded-For header names the client, such as 10.0.0.0/8,::1.
+    /// Proxies whose X-Forwarded-For header is trusted to identify the client, such as 10.0.0.0/8,::1.
     #[arg(long, env = "CONCLAVE_GATEWAY_TRUSTED_PROXIES", value_name = "NETWORKS")]
     trusted_proxies: Option<TrustedProxies>,
 }
 
-/// The highest allowed connection or call limit. No process has file descriptors for more.
+/// The upper bound for the connection and call limits. No process has enough file descriptors for more.
 const MOST_AT_ONCE: usize = 1_000_000;
 
 /// Parses a number from 1 to `MOST`.
@@ -198,7 +199,7 @@ fn end_with_signals(drain: &Drain) -> Result<(), String> {
     Ok(())
 }
 
-/// Reads the certificate again at each SIGHUP.
+/// Reloads the certificate on each SIGHUP.
 #[cfg(feature = "tls")]
 fn reload_with_signals(certificate: conclave_gateway::Certificate) -> Result<(), String> {
     let mut hangup =

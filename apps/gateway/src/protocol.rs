@@ -21,15 +21,17 @@ pub(crate) enum Protocol {
 /// Enough of the HTTP/2 preface to distinguish it from every HTTP/1.1 method.
 const PREFACE_START: &[u8] = b"PRI ";
 
-/// Detects the protocol of a connection without TLS. The returned stream starts again at the first byte.
+/// Detects the protocol of a connection without TLS. The returned stream replays the bytes that detection
+/// consumed.
 ///
 /// # Errors
-/// The connection failed or ended.
+/// Fails if the connection breaks or closes first.
 pub(crate) async fn detect(
     stream: TcpStream,
 ) -> io::Result<(impl AsyncRead + AsyncWrite + Unpin + Send, Protocol)> {
     let (mut reader, writer) = stream.into_split();
-    // Reading waits for more bytes. Peeking would return the same bytes again at once.
+    // Read rather than peek, because a peek would keep returning the same bytes immediately instead of
+    // waiting for more.
     let mut start = [0; PREFACE_START.len()];
     reader.read_exact(&mut start).await?;
     let protocol = if start == PREFACE_START {

@@ -1,8 +1,8 @@
-//! A counting semaphore with a quota for each client. It limits connections, calls, or bytes of uploads, and never
-//! waits.
+//! A non-blocking counting semaphore with per-client quotas, used to limit connections, calls and upload
+//! bytes.
 //!
-//! A client gets more only while it has less than is still free. So each greedy client leaves at least half of the
-//! rest to others, however small the resource is.
+//! A client can acquire more only while it holds less than remains free. Each greedy client therefore leaves
+//! at least half of the remainder to others, however small the resource is.
 
 use std::{
     collections::HashMap,
@@ -12,17 +12,18 @@ use std::{
 
 use crate::address::Client;
 
-/// All clients of one IPv6 /48 network together get this many quotas.
+/// How many per-client quotas all the clients in one IPv6 /48 network share between them.
 pub(crate) const QUOTAS_PER_SITE: u32 = 2;
 
-/// A client, or the IPv6 /48 network around it.
+/// An entity that usage is charged to: a client, or the IPv6 /48 network that contains it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Holder {
     Client(Client),
     Site(Ipv6Addr),
 }
 
-/// The holders that a client's use counts for, each with its number of quotas.
+/// Returns the holders that a client's usage is charged to, each with its limit as a multiple of the
+/// per-client quota.
 fn holders(client: Option<Client>) -> impl Iterator<Item = (Holder, usize)> {
     let site = client
         .and_then(Client::site)
@@ -33,7 +34,7 @@ fn holders(client: Option<Client>) -> impl Iterator<Item = (Holder, usize)> {
         .chain(site)
 }
 
-/// One resource.
+/// A shared pool of one resource, with a total limit and a per-client quota.
 #[derive(Clone, Debug)]
 pub(crate) struct Pool(Arc<Mutex<Counts>>);
 
@@ -41,7 +42,7 @@ pub(crate) struct Pool(Arc<Mutex<Counts>>);
 struct Counts {
     free: usize,
     client_max: usize,
-    /// Only holders that use something have an entry.
+    /// The units in use by each holder. Holders that use none have no entry.
     used: HashMap<Holder, usize>,
 }
 
@@ -54,7 +55,8 @@ impl Pool {
         })))
     }
 
-    /// Returns an empty permit. `None` stands for a trusted proxy, which only the total limits.
+    /// Returns a permit that holds no units yet. A `client` of `None` means a trusted proxy, which is subject
+    /// only to the total limit.
     pub(crate) fn permit(&self, client: Option<Client>) -> Permit {
         Permit {
             pool: self.clone(),
@@ -74,7 +76,7 @@ impl Pool {
     }
 }
 
-/// Units of a resource. Dropping the permit returns them.
+/// Units acquired from a `Pool`. Dropping the permit releases them.
 #[derive(Debug)]
 pub(crate) struct Permit {
     pool: Pool,

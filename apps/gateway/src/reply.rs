@@ -30,8 +30,8 @@ pub(crate) fn full(bytes: impl Into<Bytes>) -> Body {
         .boxed_unsync()
 }
 
-/// Builds an error response in the request's protocol, and logs it with the request id that the client receives.
-/// `http_status` is used only for requests that are not RPCs.
+/// Builds an error response in the request's protocol, and logs it with the request id that the client
+/// receives. `http_status` is used only for requests that are not RPCs.
 pub(crate) fn failure(
     kind: Kind,
     status: &Status,
@@ -76,7 +76,7 @@ fn web(encoding: Encoding, status: &Status) -> Response<Body> {
     response
 }
 
-/// The frame that ends a gRPC-Web response.
+/// Builds the trailer frame that ends a gRPC-Web response.
 pub(crate) fn trailer_frame(encoding: Encoding, status: &Status) -> Bytes {
     let mut frames = BytesMut::new();
     frame::put_trailers(&mut frames, &Trailers::from_status(status));
@@ -94,7 +94,8 @@ pub(crate) fn plain(status: StatusCode, message: &str) -> Response<Body> {
     response
 }
 
-/// Answers a CORS preflight when the backend cannot, so that the browser makes the call and sees its error.
+/// Responds to a CORS preflight when the backend cannot, so that the browser makes the actual call and sees
+/// its error.
 pub(crate) fn preflight(headers: &HeaderMap) -> Response<Body> {
     let mut response = Response::new(empty());
     *response.status_mut() = StatusCode::NO_CONTENT;

@@ -1,4 +1,4 @@
-//! Streams a request body to the backend, and checks the size of native gRPC messages on the way.
+//! Streams a request body to the backend, checking the size of native gRPC messages as they pass.
 
 use std::{
     pin::Pin,
@@ -15,15 +15,16 @@ use tokio::{runtime::Handle, sync::oneshot, time::timeout};
 
 use crate::{BoxError, settings::REST_WITHIN};
 
-/// Why a request body ended early: the gateway refused it, or the client left. Either breaks the connection to the backend,
-/// which must not be reported as a fault of the backend.
+/// A shared slot for the reason that a request body ended early: the gateway rejected it, or the client
+/// disconnected. Either breaks the connection to the backend, which must not be reported as a backend
+/// failure.
 pub(crate) type Refusal = Arc<OnceLock<Status>>;
 
-/// Owned by the response side. Dropping it stops forwarding the request body.
+/// A handle that the response side of a call holds. Dropping it stops forwarding the request body.
 pub(crate) type CallHandle = oneshot::Sender<()>;
 
-/// A request body being forwarded. It fails if it is rejected, the client disconnects, or the call ends first. The
-/// failure closes its backend connection.
+/// A request body being forwarded. It fails if it is rejected, the client disconnects, or the call ends
+/// first. The failure closes its backend connection.
 pub(crate) struct RequestBody {
     /// `None` only during `drop`.
     incoming: Option<Incoming>,
@@ -55,8 +56,8 @@ impl RequestBody {
         let (handle, call) = oneshot::channel();
         let body = RequestBody {
             incoming: Some(incoming),
-            // HTTP/2 can stop just the upload. HTTP/1.1 can only close the connection, and a client that is still
-            // sending then loses the response.
+            // HTTP/2 can cancel just the upload. HTTP/1.1 can only close the connection, which makes a client
+            // that is still sending lose the response.
             is_read_to_its_end: version < Version::HTTP_2,
             relay,
             refusal,
@@ -118,7 +119,7 @@ impl Drop for RequestBody {
     }
 }
 
-/// The status of a call that its client cancelled or disconnected from.
+/// Returns the status for a call whose client cancelled it or disconnected.
 pub(crate) fn client_left() -> Status {
     Status::cancelled("the client left")
 }

@@ -1,7 +1,8 @@
-//! Streams the backend's response body to the client. For native gRPC it converts the trailers; for gRPC-Web it only
-//! tracks frame boundaries. Start at `poll_frame`.
+//! Streams the backend's response body to the client. For native gRPC it converts the trailers; for gRPC-Web
+//! it only tracks frame boundaries. Start at `poll_frame`.
 //!
-//! After a backend failure, a shutdown or a timeout, the call still ends with a status if the client can read one.
+//! After a backend failure, a shutdown or a timeout, the call still ends with a status if the client can read
+//! one.
 
 use std::{
     error::Error,
@@ -49,14 +50,14 @@ pub(crate) struct Ending {
     pub(crate) call: CallHandle,
     /// The permit that counts this call towards `max_calls`.
     pub(crate) admitted: AdmittedCall,
-    /// Logs an early end.
+    /// Logs the reason if the call ends early.
     pub(crate) log: CallLog,
 }
 
 type BoxFuture = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 pub(crate) struct ResponseBody {
-    /// The backend's body, until it has ended.
+    /// The backend's response body, or `None` once it has ended.
     upstream: Option<Incoming>,
     frames: Frames,
     deadline: Option<Pin<Box<Sleep>>>,
@@ -64,7 +65,7 @@ pub(crate) struct ResponseBody {
     /// The next shutdown phase, and the future that waits for it.
     phase: (Phase, BoxFuture),
     refusal: Refusal,
-    /// Whether a message, or a part of one, was passed on.
+    /// Whether any message bytes have been forwarded to the client.
     has_begun: bool,
     log: CallLog,
     _call: CallHandle,
@@ -82,13 +83,13 @@ enum Frames {
         relay: FrameRelay,
         encoding: Encoding,
         text: TextDecoder,
-        /// The body failed to parse, so frame boundaries are unknown.
+        /// Whether the body failed to parse, leaving the frame boundaries unknown.
         is_lost: bool,
     },
     Plain,
 }
 
-/// The response ended at a point where no status can be sent.
+/// The error that aborts a response body at a point where no status can be sent.
 #[derive(Debug, thiserror::Error)]
 #[error("the answer broke off: {0}")]
 struct BrokenOff(String);
@@ -170,7 +171,7 @@ impl ResponseBody {
         Poll::Ready(Some(last))
     }
 
-    /// Returns the next native frame from the bytes already received.
+    /// Returns the next native gRPC frame from the bytes already received, or `None` if more are needed.
     fn pending_frame(&mut self) -> Option<Result<Frame<Bytes>, Status>> {
         let Frames::Native { relay, input } = &mut self.frames else {
             return None;
@@ -231,7 +232,8 @@ impl http_body::Body for ResponseBody {
                         Frames::Native { input, .. } => *input = data,
                         web @ (Frames::Web { .. } | Frames::Plain) => {
                             web.follow(&data);
-                            // The status ends the call, whatever happens to the backend's connection afterwards.
+                            // The trailers complete the call, regardless of what happens to the backend
+                            // connection afterwards.
                             if web.has_trailers()
                                 && let Some(rest) = this.upstream.take()
                             {
@@ -274,7 +276,7 @@ impl Drop for ResponseBody {
 }
 
 impl Frames {
-    /// Whether the whole trailer frame has arrived.
+    /// Returns whether the whole trailer frame has arrived.
     fn has_trailers(&self) -> bool {
         match self {
             Frames::Native { relay, .. } | Frames::Web { relay, .. } => relay.has_ended(),
@@ -282,7 +284,7 @@ impl Frames {
         }
     }
 
-    /// Whether the forwarded bytes end at a frame boundary where a status may follow.
+    /// Returns whether the forwarded bytes end at a frame boundary, where a status may follow.
     fn is_between_frames(&self) -> bool {
         match self {
             Frames::Native { relay, input } => relay.is_between_frames() && input.is_empty(),
@@ -293,7 +295,7 @@ impl Frames {
         }
     }
 
-    /// Whether the body may end here: the trailers have arrived, or frames are not being tracked.
+    /// Returns whether the body may end here: the trailers have arrived, or frames are not being tracked.
     fn has_ended(&self) -> bool {
         match self {
             Frames::Native { relay, .. } => relay.has_ended(),

@@ -39,7 +39,7 @@ use crate::{
     },
 };
 
-/// The pause after a failed `accept`, for example when file descriptors run out.
+/// The backoff after a failed `accept`, for example when file descriptors run out.
 const EXHAUSTED_FOR: Duration = Duration::from_millis(100);
 
 /// Whether connections start with a TLS handshake.
@@ -50,7 +50,7 @@ enum Opening {
     Tls(Certificate),
 }
 
-/// Serves `listener` without TLS until `drain` has begun and the running calls have ended.
+/// Serves `listener` without TLS until `drain` starts a shutdown and the calls in flight have ended.
 ///
 /// Requires a tokio runtime with I/O and time enabled.
 pub async fn serve(listener: TcpListener, settings: Settings, drain: Drain) {
@@ -80,7 +80,8 @@ async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings,
             Ok((stream, from)) => {
                 let address = from.ip();
                 let client = (!calls.settings.trusted_proxies.contains(address)).then(|| address.into());
-                // Close an excess connection. In the system's queue it would block the clients behind it.
+                // Accept and reset a connection that is over the limit. Left in the listen backlog, it would
+                // block the clients behind it.
                 let Some(permit) = connection_slots.take(client) else {
                     let _ = stream.set_zero_linger();
                     continue;
@@ -161,8 +162,8 @@ where
         calls.clone().answer(request, peer.clone())
     });
     let begun = drain.wait_for(Phase::Draining);
-    // On shutdown, a connection stops taking requests and closes after answering the current ones. One that never sent
-    // a request gets a short timeout, because it may never finish its HTTP/2 handshake.
+    // On shutdown, a connection stops taking requests and closes after answering the current ones. One that
+    // never sent a request gets a short timeout, because it may never finish its HTTP/2 handshake.
     macro_rules! drive {
         ($connection:expr) => {{
             let mut connection = std::pin::pin!($connection);

@@ -8,36 +8,41 @@ pub use crate::address::{InvalidNetwork, TrustedProxies};
 
 /// The default and highest limit on message size in either direction, in bytes (API-282).
 pub const MAX_MESSAGE_BYTES: usize = 26_214_400;
-/// Default limit on a client's message on a WebSocket, in bytes. It is a little above the backend's default for a request,
-/// so that the backend can name its own limit.
+/// Default size limit for a WebSocket message from a client, in bytes. It is slightly above the backend's
+/// default request limit, so that the backend can report its own limit in the error.
 pub const MAX_SOCKET_MESSAGE_BYTES: usize = 5 * 1024 * 1024;
-/// Default time that running calls get to finish during shutdown.
+/// Default grace period for calls in flight to finish during shutdown.
 pub const DRAIN_WITHIN: Duration = Duration::from_secs(10);
-/// Default limit on open connections. Further ones are closed.
+/// Default limit on open connections. Connections beyond the limit are closed.
 pub const MAX_CONNECTIONS: usize = 10_000;
 /// Default limit on concurrent calls across all connections. Each call uses one backend connection.
 pub const MAX_CALLS: usize = 10_000;
-/// Default limit on the connections of one address, and on its calls.
+/// Default per-address limit, applied separately to open connections and to concurrent calls.
 pub const MAX_PER_ADDRESS: usize = 1_024;
-/// Default limit on the memory for request bodies and WebSocket messages, in bytes. One address may use half of it.
+/// Default limit on the memory for request bodies and WebSocket messages, in bytes. One address may use half
+/// of it.
 pub const MAX_UPLOAD_BYTES: usize = 256 * 1024 * 1024;
 
-/// The only RPC whose request is forwarded before it is complete.
+/// The path of the bidirectional streaming RPC, the only one whose request is forwarded before it is
+/// complete.
 pub const BIDIRECTIONAL_PATH: &str = "/xmtp.backend.v1.SubscriptionService/Subscribe";
-/// One in this many of an address's allowed calls may wait for the backend's response at once.
+/// The ratio of an address's call limit to the number of its calls that may await the backend's response
+/// concurrently.
 pub(crate) const CALLS_PER_PERMIT: usize = 8;
-/// The time for a request body, in addition to the time that its bytes earn.
+/// The base timeout for receiving a request body. Each `UPLOAD_BYTES_PER_SECOND_MIN` bytes received extend it
+/// by one second.
 pub(crate) const UPLOAD_WITHIN: Duration = Duration::from_secs(10);
-/// The bytes of a request body that earn it another second.
+/// The minimum upload rate: receiving this many bytes extends a request body's deadline by one second.
 pub(crate) const UPLOAD_BYTES_PER_SECOND_MIN: u64 = 4 * 1024;
-/// The longest pause in a request body.
+/// The longest that a request body may stall before it times out.
 pub(crate) const UPLOAD_PAUSE_MAX: Duration = Duration::from_secs(30);
 
 /// Maximum concurrent calls on one HTTP/2 connection.
 pub(crate) const MAX_STREAMS_PER_CONNECTION: u32 = 256;
 /// The HTTP/2 flow-control window per stream: bytes a client may send before the backend reads them.
 pub(crate) const STREAM_WINDOW_BYTES: u32 = 128 * 1024;
-/// The window per connection. It fits every stream's window, so stalled uploads never block another call.
+/// The HTTP/2 flow-control window per connection. It covers every stream's window, so stalled uploads never
+/// block another call.
 pub(crate) const CONNECTION_WINDOW_BYTES: u32 = MAX_STREAMS_PER_CONNECTION * STREAM_WINDOW_BYTES;
 /// Bytes buffered per stream for a slow client. When the buffer is full, the backend has to wait.
 pub(crate) const SEND_BUFFER_BYTES: usize = 64 * 1024;
@@ -53,20 +58,22 @@ pub(crate) const PING_EVERY: Duration = Duration::from_secs(30);
 pub(crate) const PING_WITHIN: Duration = Duration::from_secs(20);
 /// Timeout for connecting to the backend.
 pub(crate) const CONNECT_WITHIN: Duration = Duration::from_secs(5);
-/// How long to keep an idle backend connection. workerd closes one after five seconds, which could lose a request.
+/// How long to keep an idle backend connection. It is below workerd's five-second idle timeout, because
+/// racing with that close could lose a request.
 pub(crate) const KEEP_IDLE: Duration = Duration::from_secs(3);
 /// Maximum idle backend connections.
 pub(crate) const MAX_IDLE: usize = 256;
-/// How long the backend may take to begin its answer, whatever the caller's deadline.
+/// Timeout for the backend to start responding, even if the client's deadline is later.
 pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(300);
-/// The same for the upload of a file, which a slow link needs. The backend allows it to begin for a minute longer.
+/// Timeout for a file upload to complete and the backend to start responding. It replaces `ANSWER_WITHIN` to
+/// allow for slow links, and is one minute shorter than the lifetime of the backend's upload ticket.
 pub(crate) const FILE_WITHIN: Duration = Duration::from_secs(840);
 /// Extra time after a client's deadline, so that the backend can report the timeout itself.
 pub(crate) const DEADLINE_GRACE: Duration = Duration::from_millis(500);
-/// Timeout for discarding the rest of a body: a response after its trailers (to reuse the connection), or a request
-/// that was already answered.
+/// Timeout for discarding the rest of a body: a response after its trailers (to reuse the connection), or a
+/// request that was already answered.
 pub(crate) const REST_WITHIN: Duration = Duration::from_secs(5);
-/// Time that connections get to flush their last output after the drain.
+/// Grace period for connections to flush their final output after the drain.
 pub(crate) const FLUSH_WITHIN: Duration = Duration::from_secs(1);
 
 /// The options that an operator can set.
@@ -76,21 +83,21 @@ pub struct Settings {
     pub upstream: Upstream,
     /// Maximum message size in either direction, in bytes; at most [`MAX_MESSAGE_BYTES`].
     pub max_message_bytes: usize,
-    /// Maximum size of a client's message on a WebSocket, in bytes.
+    /// Maximum size of a WebSocket message from a client, in bytes.
     pub max_socket_message_bytes: usize,
     /// Maximum open connections.
     pub max_connections: usize,
     /// Maximum concurrent calls across all connections.
     pub max_calls: usize,
-    /// Maximum open connections of one address. It does not apply to trusted proxies.
+    /// Maximum open connections per client address. Trusted proxies are exempt.
     pub max_connections_per_address: usize,
-    /// Maximum concurrent calls of one address.
+    /// Maximum concurrent calls per client address.
     pub max_calls_per_address: usize,
     /// Maximum memory for request bodies and WebSocket messages, in bytes.
     pub max_upload_bytes: usize,
-    /// The proxies that may name a client's address.
+    /// The proxies that are trusted to report a client's address in `X-Forwarded-For`.
     pub trusted_proxies: TrustedProxies,
-    /// Time that running calls get to finish during shutdown.
+    /// Grace period for calls in flight to finish during shutdown.
     pub drain_within: Duration,
 }
 
@@ -125,7 +132,7 @@ pub struct Upstream {
 pub struct InvalidUpstream(String);
 
 impl Upstream {
-    /// The host and the port.
+    /// Returns the backend's host and port.
     pub(crate) fn authority(&self) -> &Authority {
         &self.authority
     }

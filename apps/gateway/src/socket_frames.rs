@@ -1,29 +1,30 @@
-//! Finds the frames in one direction of a WebSocket (RFC 6455, section 5.2). It keeps no payload and unmasks nothing.
+//! Parses frame boundaries in one direction of a WebSocket (RFC 6455, section 5.2), without buffering or
+//! unmasking payloads.
 
-/// Two fixed bytes, a length of eight, and a mask of four.
+/// The maximum size of a frame header: two fixed bytes, an eight-byte extended length and a four-byte mask.
 const HEAD_BYTES_MAX: usize = 14;
 
-/// What a frame carries.
+/// The kind of a WebSocket frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Opcode {
-    /// The first part of a text or binary message.
+    /// The first frame of a text or binary message.
     First,
-    /// A later part of a message.
+    /// A subsequent frame of a fragmented message.
     Continuation,
     Close,
     PingOrPong,
-    /// An undefined opcode, or any frame with a bit of an extension, such as compression.
+    /// An undefined opcode, or any frame with an extension (RSV) bit set, such as the one for compression.
     Reserved,
 }
 
-/// The complete head of a frame.
+/// The complete header of a WebSocket frame.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct FrameHead {
     bytes: [u8; HEAD_BYTES_MAX],
 }
 
 impl FrameHead {
-    /// The head as it arrived.
+    /// Returns the header's bytes as they were received.
     pub(crate) fn as_bytes(&self) -> &[u8] {
         let mask_bytes = if self.bytes[1] & 0x80 == 0 { 0 } else { 4 };
         &self.bytes[..2 + self.length_bytes().len() + mask_bytes]
@@ -39,12 +40,12 @@ impl FrameHead {
         }
     }
 
-    /// Whether the frame is the last of its message.
+    /// Returns whether this is the last frame of its message.
     pub(crate) fn is_final(&self) -> bool {
         self.bytes[0] & 0x80 != 0
     }
 
-    /// The announced length of the payload.
+    /// Returns the payload length that the header declares.
     pub(crate) fn payload_bytes(&self) -> u64 {
         match self.length_bytes() {
             [] => u64::from(self.bytes[1] & 0x7f),
@@ -63,11 +64,11 @@ impl FrameHead {
     }
 }
 
-/// A frame's head, or some of its payload.
+/// One item of parser output: a frame's header, or a chunk of its payload.
 #[derive(Debug)]
 pub(crate) struct Piece<'a> {
     pub(crate) head: FrameHead,
-    /// `None` for the head itself.
+    /// The payload chunk, or `None` if this piece is the header.
     pub(crate) payload: Option<&'a [u8]>,
     pub(crate) ends_frame: bool,
 }
@@ -78,7 +79,7 @@ enum Position {
     Payload { left: u64 },
 }
 
-/// Follows a stream of frames, which may be cut anywhere.
+/// An incremental parser for a stream of WebSocket frames, whose input may be split at any byte.
 #[derive(Debug)]
 pub(crate) struct Frames {
     head: FrameHead,
@@ -93,11 +94,11 @@ impl Frames {
         }
     }
 
-    /// Takes the next piece from `input`. Returns `None` when `input` is used up.
+    /// Consumes the next header or payload chunk from `input`. Returns `None` when `input` is exhausted.
     pub(crate) fn next<'a>(&mut self, input: &mut &'a [u8]) -> Option<Piece<'a>> {
         let (payload, left) = match &mut self.position {
             Position::Head { received } => {
-                // The second byte tells the length of the head.
+                // The second byte determines the header's length.
                 while *received < 2 || *received < self.head.as_bytes().len() {
                     self.head.bytes[*received] = *input.split_off_first()?;
                     *received += 1;
@@ -122,7 +123,8 @@ impl Frames {
     }
 }
 
-/// A client's Close frame with `code`. Its mask is zero, because only the backend reads it.
+/// Builds a client-to-server Close frame with `code`. The masking key is zero, because only the backend reads
+/// the frame.
 pub(crate) fn close_frame(code: u16) -> [u8; 8] {
     let [high, low] = code.to_be_bytes();
     [0x88, 0x82, 0, 0, 0, 0, high, low]

@@ -1,7 +1,8 @@
-//! Collects each message of a WebSocket's client before the backend sees it. Start at `Messages::next`.
+//! Buffers each WebSocket message from a client until it is complete, before the backend sees it. Start at
+//! `Messages::next`.
 //!
-//! workerd keeps an unfinished message of up to 32 MiB where no limit counts it, even on a socket that the Worker has
-//! refused. So a message waits here, under the rules of a request body.
+//! workerd buffers an incomplete message of up to 32 MiB outside any limit, even on a socket that the Worker
+//! has rejected. Messages therefore wait here, under the same limits as request bodies.
 
 use bytes::Bytes;
 use tokio::time::Instant;
@@ -13,9 +14,9 @@ use crate::{
     upload::Upload,
 };
 
-/// The most frames in one message. workerd keeps a record of each, even of an empty one.
+/// The maximum number of frames in one message. workerd keeps a record of every frame, even an empty one.
 const FRAMES_MAX: usize = 4_096;
-/// The longest payload of a Close, a Ping or a Pong (RFC 6455, section 5.5).
+/// The maximum payload size of a Close, Ping or Pong frame (RFC 6455, section 5.5).
 const CONTROL_BYTES_MAX: u64 = 125;
 
 /// Why the gateway closes a WebSocket.
@@ -24,12 +25,12 @@ pub(crate) enum Violation {
     Malformed,
     TooSlow,
     TooLong,
-    /// The client has used its quota of the memory for uploads.
+    /// The client has exhausted its quota of upload memory.
     NoRoom,
 }
 
 impl Violation {
-    /// The registered close code (RFC 6455, section 11.7).
+    /// Returns the registered WebSocket close code for this violation (RFC 6455, section 11.7).
     pub(crate) fn close_code(self) -> u16 {
         match self {
             Violation::Malformed => 1002,
@@ -40,7 +41,8 @@ impl Violation {
     }
 }
 
-/// Frames that the backend can handle without waiting for more, as they arrived.
+/// The raw bytes of a complete message or control frame, which the backend can process without waiting for
+/// more.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Complete {
     Message(Bytes),
@@ -53,11 +55,12 @@ struct Unfinished {
     announced_bytes: u64,
 }
 
-/// The frames that one client has sent and the backend has not seen.
+/// A buffer for the frames that one client has sent but that have not yet been forwarded to the backend.
 pub(crate) struct Messages {
     frames: Frames,
     message: Option<Unfinished>,
-    /// A control frame may come between the frames of a message.
+    /// The control frame being received. It is buffered separately, because it may arrive between the frames
+    /// of a message.
     control: Vec<u8>,
     memory: Pool,
     client: Client,
@@ -76,15 +79,18 @@ impl Messages {
         }
     }
 
-    /// When more of the unfinished message must have arrived, if there is one.
+    /// Returns the time by which more of the incomplete message must arrive, or `None` if no message is in
+    /// progress.
     pub(crate) fn deadline(&self) -> Option<Instant> {
         self.message.as_ref().map(|message| message.upload.deadline())
     }
 
-    /// Takes bytes from `input` until something is complete. Returns `None` when `input` is used up.
+    /// Consumes bytes from `input` until a message or control frame is complete. Returns `None` when `input`
+    /// is exhausted.
     ///
     /// # Errors
-    /// A message that is too long is refused at the head that announces it. Close the socket after any error.
+    /// Fails if the client violates the protocol or a limit. An oversized message is rejected as soon as a
+    /// frame header declares its length. Close the socket after any error.
     pub(crate) fn next(&mut self, input: &mut &[u8]) -> Result<Option<Complete>, Violation> {
         while let Some(piece) = self.frames.next(input) {
             if piece.payload.is_none() {
@@ -200,7 +206,7 @@ mod tests {
                 Violation::TooLong,
             ),
             ([frame(0x02, 0), empty_parts].concat(), Violation::TooLong),
-            // Compressed.
+            // A compressed frame (RSV1 set).
             (head(0xc2, 10), Violation::Malformed),
             (head(0x89, 126), Violation::Malformed),
             (head(0x09, 1), Violation::Malformed),

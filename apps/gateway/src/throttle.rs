@@ -1,10 +1,12 @@
-//! Limits how much of the backend's time one client gets. Start at `Throttle::acquire`.
+//! Limits each client's share of the backend's time. Start at `Throttle::acquire`.
 //!
-//! Each client has a semaphore and a leaky bucket. The semaphore limits how many of its calls wait for the backend at
-//! once; the rest wait here. The bucket fills with *wasted* calls: those that a rate limit refuses, or that the client
-//! cancels before the response. While its level is high, the client is *throttled*: each of its calls is delayed.
+//! Each client has a semaphore and a leaky bucket. The semaphore limits how many of its calls await the
+//! backend concurrently; the rest queue here. The bucket fills with *wasted* calls: those that a rate limit
+//! rejects, or that the client cancels before the response. While the bucket's level is high, the client is
+//! *throttled*: each of its calls is delayed.
 //!
-//! An IPv6 /48 network has both too, of twice the size. So a new /64 for each call gains little.
+//! Each IPv6 /48 network (a *site*) also has a semaphore and a bucket, twice as large, so a client gains
+//! little by using a new /64 for each call.
 
 use std::{
     collections::HashMap,
@@ -22,22 +24,25 @@ use crate::{
     quota::{Holder, QUOTAS_PER_SITE},
 };
 
-/// What one wasted call adds to the level. So a client may waste two calls a second for ever.
+/// How much one wasted (rate-limited or cancelled) call raises the bucket's level. A client can therefore
+/// waste two calls per second indefinitely.
 const LEVEL_PER_CALL: Duration = Duration::from_millis(500);
-/// The level above which a client is throttled: 50 wasted calls in a row.
+/// The bucket level above which a client is throttled, equivalent to a burst of 50 wasted calls.
 const THROTTLED_ABOVE: Duration = Duration::from_secs(25);
-/// The highest level. A client is back to normal five seconds after its last wasted call.
+/// The cap on the bucket's level. Throttling therefore ends at most five seconds after a client's last wasted
+/// call.
 const LEVEL_MAX: Duration = Duration::from_secs(30);
-/// The pause before each call of a throttled client, one call after another.
+/// The delay before each call of a throttled client. Its calls wait out their delays one at a time.
 const THROTTLED_PAUSE: Duration = Duration::from_millis(20);
-/// Added to that pause for each byte of the request: 4 MB a second.
+/// The additional delay per request byte for a throttled client, which limits it to 4 MB per second.
 const THROTTLED_PAUSE_PER_BYTE: Duration = Duration::from_nanos(250);
-/// How long a throttled client waits for a refusal. This keeps a retry loop from crowding out others at its address.
+/// How long a rate-limit rejection is held back from a throttled client. This keeps a retry loop from
+/// crowding out other users at the same address.
 const REFUSAL_DELAY: Duration = Duration::from_millis(500);
-/// The smallest table that is searched for unused entries.
+/// The minimum size of the limiter table at which unused entries are evicted.
 const SWEEP_FROM: usize = 1024;
 
-/// The limiters of all clients that have a call, or whose bucket is not empty.
+/// A per-client throttle. It keeps a limiter for every client with an active call or a non-empty bucket.
 #[derive(Debug)]
 pub(crate) struct Throttle {
     permits_per_client: usize,
@@ -50,7 +55,7 @@ struct Table {
     sweep_at: usize,
 }
 
-/// The state of one client or site.
+/// The throttling state of one client or site (IPv6 /48 network).
 #[derive(Debug)]
 struct Limiter {
     semaphore: Arc<Semaphore>,
@@ -62,7 +67,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A leaky bucket whose level is the time that it needs to drain.
+/// A leaky bucket whose level is expressed as the time until it is empty.
 #[derive(Debug)]
 struct LeakyBucket {
     empty_at: Mutex<Instant>,
@@ -109,7 +114,7 @@ impl Throttle {
         };
         let permits = Permits { own, site };
         if permits.is_throttled() {
-            // The throttled clients of one site wait in one queue.
+            // Throttled clients in the same IPv6 /48 network share one queue.
             let widest = permits.site.as_ref().unwrap_or(&permits.own);
             let _first = widest.limiter.throttled_queue.lock().await;
             if permits.is_throttled() {
@@ -151,13 +156,14 @@ impl Throttle {
     }
 }
 
-/// One of a limiter's permits.
+/// A semaphore permit, together with the limiter that issued it.
 struct LimiterPermit {
     limiter: Arc<Limiter>,
     _permit: OwnedSemaphorePermit,
 }
 
-/// A call's permits from the limiter of its client, and from that of its site.
+/// The permits that a call holds: one from its client's limiter and, for IPv6, one from the limiter of its
+/// /48 network.
 struct Permits {
     own: LimiterPermit,
     site: Option<LimiterPermit>,
@@ -169,7 +175,8 @@ impl Permits {
     }
 
     fn count_wasted_call(&self) {
-        // A client that is throttled already costs its site nothing, so one client alone cannot slow its neighbours.
+        // An already throttled client adds nothing to its site's bucket, so that a single client cannot slow
+        // down its neighbours.
         if let Some(site) = self.site.as_ref().filter(|_| !self.own.limiter.is_throttled()) {
             site.limiter.waste.add(LEVEL_PER_CALL / QUOTAS_PER_SITE);
         }
@@ -177,14 +184,16 @@ impl Permits {
     }
 }
 
-/// A call that waits for the backend's response head. Dropping it counts the call as wasted.
+/// A guard for a call that is awaiting the backend's response headers. Dropping it without calling `finish`
+/// counts the call as wasted, which brings its client closer to being throttled.
 pub(crate) struct InFlightCall {
     permits: Permits,
     is_wasted: bool,
 }
 
 impl InFlightCall {
-    /// Releases the permits, and waits until the response may go to the client.
+    /// Releases the permits. If the call was rate-limited and its client is throttled, waits for
+    /// `REFUSAL_DELAY` before returning.
     pub(crate) async fn finish(mut self, is_rate_limited: bool) {
         self.is_wasted = is_rate_limited;
         let is_delayed = is_rate_limited && self.permits.is_throttled();

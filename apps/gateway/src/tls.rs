@@ -23,7 +23,7 @@ use crate::protocol::Protocol;
 const HTTP_2: &[u8] = b"h2";
 const HTTP_1: &[u8] = b"http/1.1";
 
-/// A certificate with its key, from two files in PEM.
+/// A reloadable TLS certificate chain and private key, read from two PEM files.
 #[derive(Clone, Debug)]
 pub struct Certificate {
     files: Arc<Files>,
@@ -36,15 +36,15 @@ struct Files {
     key: PathBuf,
 }
 
-/// A certificate that cannot be used.
+/// An error from loading a TLS certificate or its key.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file is unreadable or lacks the expected PEM data.
     #[error("{what} cannot be read from {}: {reason}", .file.display())]
     File {
-        /// The certificate chain or the key.
+        /// Which input failed: the certificate chain or the key.
         what: &'static str,
-        /// The file.
+        /// The path of the file.
         file: PathBuf,
         /// The read or parse error.
         reason: String,
@@ -71,7 +71,7 @@ impl Certificate {
         })
     }
 
-    /// Reads both files again and uses them for new connections.
+    /// Reloads the certificate chain and the key from their files, and uses them for new connections.
     ///
     /// # Errors
     /// [`TlsError`] identifies the faulty file. The previous certificate stays in use.

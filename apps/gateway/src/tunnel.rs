@@ -1,4 +1,5 @@
-//! Proxies WebSockets: forwards the upgrade request, then the client's whole messages and all of the backend's bytes.
+//! Proxies WebSockets. After the upgrade, the client's messages are forwarded only once complete, while the
+//! backend's bytes are forwarded as they arrive.
 
 use std::{
     io,
@@ -77,8 +78,8 @@ pub(crate) async fn open(
     Response::from_parts(parts, reply::empty())
 }
 
-/// Copies both ways until a connection fails, shutdown begins, or one direction has ended and the other has had time to
-/// finish.
+/// Relays data in both directions until a connection fails, shutdown starts, or one direction has ended and
+/// the other has had time to finish.
 async fn join(
     caller: OnUpgrade,
     backend: OnUpgrade,
@@ -95,9 +96,11 @@ async fn join(
     let up = async {
         let mut from_caller = BufReader::new(from_caller);
         let passed = pass_messages(&mut from_caller, &mut to_backend, messages, &has_backend_closed).await;
-        // Both branches discard the rest. Unread input would reset the client's connection.
+        // Both branches drain the client's remaining input, because closing with unread data would reset its
+        // connection.
         if let Err(violation) = passed {
-            // The backend ends the stream, and repeats the code to the client after the frame that it is sending.
+            // Send the Close frame to the backend, which ends the stream and echoes the code to the client
+            // after finishing its current frame.
             let refuse = async {
                 let _ = to_backend.write_all(&close_frame(violation.close_code())).await;
                 copy_buf(&mut from_caller, &mut sink()).await
@@ -110,11 +113,12 @@ async fn join(
     };
     let down = pass_bytes(BufReader::new(from_backend), to_caller, &has_backend_closed);
     tokio::pin!(up, down);
-    // Both peers see any error themselves. Limit the wait for the second direction, or a peer that never closes would
-    // keep the permit forever.
+    // Ignore errors, which both peers see for themselves. Limit the wait for the second direction, or a peer
+    // that never closes would hold the permit forever.
     tokio::select! {
         () = &mut up => { let _ = timeout(REST_WITHIN, down).await; },
-        // Wait even after a backend reset. Closing while the client still sends would drop the last messages to it.
+        // Wait even after a backend reset, because closing while the client is still sending would make it
+        // lose the last messages.
         _ = &mut down => { let _ = timeout(REST_WITHIN, up).await; },
         () = drain.wait_for(Phase::Draining) => {}
     }
@@ -139,7 +143,8 @@ async fn pass_messages(
         let length = input.len();
         while let Some(complete) = messages.next(&mut input)? {
             let bytes = match &complete {
-                // workerd would read on, and copy each message for a Worker that has refused this client.
+                // Drop messages once the backend has sent Close. workerd would keep reading and copying them
+                // for a Worker that has rejected this client.
                 Complete::Message(_) if has_backend_closed.load(Ordering::Relaxed) => continue,
                 Complete::Message(bytes) => &bytes[..],
                 Complete::Control(bytes) => &bytes[..],
@@ -152,7 +157,8 @@ async fn pass_messages(
     }
 }
 
-/// Forwards the backend's bytes and notes its Close frame. Then shuts down the writer.
+/// Forwards the backend's bytes to the client until they end, and then shuts down the writer. Sets
+/// `has_closed` when a Close frame passes through.
 async fn pass_bytes(
     mut from: impl AsyncBufRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
@@ -166,7 +172,7 @@ async fn pass_bytes(
             has_closed.fetch_or(piece.head.opcode() == Opcode::Close, Ordering::Relaxed);
         }
         to.write_all(bytes).await?;
-        // TLS keeps bytes back until it is flushed.
+        // The TLS layer buffers writes until it is flushed.
         to.flush().await?;
         from.consume(length);
     }

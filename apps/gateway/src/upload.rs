@@ -1,4 +1,5 @@
-//! Reads a whole request body before the backend is called, so that a slow or half-sent call costs the backend nothing.
+//! Buffers a whole request body before calling the backend, so that a slow or incomplete request costs the
+//! backend nothing.
 
 use std::time::Duration;
 
@@ -14,15 +15,16 @@ use crate::{
     settings::{UPLOAD_BYTES_PER_SECOND_MIN, UPLOAD_PAUSE_MAX, UPLOAD_WITHIN},
 };
 
-/// More than the frame header and the padding of one message.
+/// An upper bound on the frame header and base64 padding of one message.
 const FRAMING_BYTES: usize = 64;
 
-/// A request body or a WebSocket message that is arriving. It counts towards its client's quota until the backend has
-/// read it.
+/// A buffer for an incoming request body or WebSocket message. It counts against the client's memory quota
+/// until the backend has read it.
 pub(crate) struct Upload {
     bytes: Vec<u8>,
     memory: Permit,
-    /// A leaky bucket. Its cap keeps a fast start from paying for a long stall.
+    /// The time by which more bytes must arrive. Received bytes extend it, up to a cap that keeps a fast
+    /// start from paying for a long stall.
     deadline: Instant,
 }
 
@@ -35,17 +37,18 @@ impl Upload {
         }
     }
 
-    /// When more bytes must have arrived.
+    /// Returns the time by which more bytes must arrive.
     pub(crate) fn deadline(&self) -> Instant {
         self.deadline
     }
 
-    /// Adds `data`. Returns `false` if the client's quota has no room for it.
+    /// Appends `data` and extends the deadline. Returns `false` if that would exceed the client's memory
+    /// quota.
     #[must_use]
     pub(crate) fn push(&mut self, data: &[u8]) -> bool {
         let has_room = self.memory.grow(data.len());
         if has_room {
-            // Copied, because a tiny frame would keep its whole read buffer alive.
+            // Copy the data, because holding on to a tiny frame would keep its whole read buffer alive.
             self.bytes.extend_from_slice(data);
             let earned = Duration::from_micros(data.len() as u64 * 1_000_000 / UPLOAD_BYTES_PER_SECOND_MIN);
             self.deadline = (self.deadline + earned).min(Instant::now() + UPLOAD_PAUSE_MAX);
@@ -53,7 +56,7 @@ impl Upload {
         has_room
     }
 
-    /// The bytes. Dropping them returns the memory.
+    /// Returns the buffered bytes, which count against the memory quota until they are dropped.
     pub(crate) fn finish(self) -> Bytes {
         Bytes::from_owner(self)
     }
@@ -65,17 +68,19 @@ impl AsRef<[u8]> for Upload {
     }
 }
 
-/// Reads `body` to its end. Memory is taken as bytes arrive, so announcing a large body reserves nothing.
+/// Reads `body` to the end. Memory quota is acquired as bytes arrive, so declaring a large body reserves
+/// nothing.
 ///
 /// # Errors
-/// The gRPC and HTTP status if the body is malformed, too slow, too large, or beyond the client's quota of memory.
+/// Returns a gRPC status and an HTTP status if the body is malformed, too slow or too large, or exceeds the
+/// client's memory quota.
 pub(crate) async fn read(
     mut body: RequestBody,
     refusal: &Refusal,
     memory: Permit,
     max_message_bytes: usize,
 ) -> Result<Bytes, (Status, StatusCode)> {
-    // The message may be in base64.
+    // Allow for the message being base64-encoded.
     let max_bytes = max_message_bytes.div_ceil(3) * 4 + FRAMING_BYTES;
     let mut upload = Upload::begin(memory);
     loop {

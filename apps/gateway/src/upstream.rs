@@ -1,4 +1,5 @@
-//! The connection pool to the backend. Idle connections are reused; a cancelled call closes its connection at once.
+//! The connection pool to the backend. Idle connections are reused; a cancelled call closes its connection
+//! immediately.
 
 use std::{
     io,
@@ -27,7 +28,7 @@ use crate::{
     settings::{CONNECT_WITHIN, KEEP_IDLE, MAX_IDLE, SEND_BUFFER_BYTES},
 };
 
-/// Sends requests to the backend, over a connection that is idle or a new one.
+/// An HTTP client for the backend, which reuses an idle connection or opens a new one for each request.
 #[derive(Clone, Debug)]
 pub(crate) struct Backend {
     client: Client<Connector, Body>,
@@ -46,8 +47,8 @@ impl Backend {
         Backend { client }
     }
 
-    /// Sends a request, retrying only if none of it was written. Dropping the future or the response body closes the
-    /// connection immediately.
+    /// Sends a request, retrying only if none of it was written. Dropping the future or the response body
+    /// closes the connection immediately.
     pub(crate) async fn send(&self, request: Request<Body>) -> Result<Response<Incoming>, legacy::Error> {
         self.client.request(request).await
     }
@@ -77,8 +78,8 @@ async fn connect(uri: Uri) -> io::Result<BackendStream> {
         .await
         .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, too_slow(CONNECT_WITHIN)))??;
     stream.set_nodelay(true)?;
-    // Close with a TCP reset, which workerd notices immediately; it notices a normal close only on its next write. No
-    // data is lost, because the response was either read or is no longer needed.
+    // Close with a TCP reset, which workerd notices immediately; it notices a normal close only on its next
+    // write. No data is lost, because the response was either read or is no longer needed.
     stream.set_zero_linger()?;
     Ok(BackendStream {
         stream: TokioIo::new(stream),
@@ -92,12 +93,12 @@ fn too_slow(limit: Duration) -> String {
 
 /// One connection to the backend.
 ///
-/// The backend may respond and close before it has read the whole request. That response must still be read, so writes
-/// to a closed connection are discarded, and only reads report how the connection ended.
+/// The backend may respond and close before it has read the whole request. That response must still be read,
+/// so writes to a closed connection are discarded, and only reads report how the connection ended.
 #[derive(Debug)]
 pub(crate) struct BackendStream {
     stream: TokioIo<TcpStream>,
-    /// The backend has stopped reading.
+    /// Whether the backend has stopped reading, in which case further writes are discarded.
     has_stopped_reading: bool,
 }
 
@@ -114,7 +115,7 @@ impl BackendStream {
     }
 }
 
-/// Whether a write failed because the other end has closed.
+/// Returns whether a write failed because the peer has closed the connection.
 fn has_closed(error: &io::Error) -> bool {
     matches!(
         error.kind(),

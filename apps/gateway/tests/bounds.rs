@@ -253,14 +253,15 @@ async fn a_caller_that_is_still_sending_gets_the_last_message_of_a_closed_websoc
     let gateway = Gateway::start().await;
     let (mut caller, backend) = websocket(&gateway).await;
     drop(backend);
-    // More than the kernel buffers, so the write ends only if the gateway keeps reading.
+    // This is more than the kernel can buffer, so the write completes only if the gateway keeps reading.
     caller.write_all(&vec![0; 16 << 20]).await.expect("no reset");
     let mut answer = Vec::new();
     caller.read_to_end(&mut answer).await.expect("the end");
     assert!(answer.ends_with(b"last"));
 }
 
-/// Opens a WebSocket on which the backend has sent `last`. Returns the caller's end and the backend's end.
+/// Opens a WebSocket on which the backend has sent the bytes `last`. Returns the client's stream and the
+/// backend's stream.
 async fn websocket(gateway: &Gateway) -> (TcpStream, TcpStream) {
     let mut caller = TcpStream::connect(gateway.address).await.expect("connected");
     caller

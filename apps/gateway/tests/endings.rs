@@ -1,4 +1,4 @@
-//! Tests calls that the client, the backend or a deadline ends early.
+//! Tests calls that are ended early by the client, the backend or a deadline.
 
 use crate::support::{
     Gateway,

@@ -1,4 +1,4 @@
-//! Tests that one client gets only its quota, and that incomplete calls stay in the gateway.
+//! Tests that each client is held to its quota, and that incomplete requests never reach the backend.
 
 use std::time::Duration;
 
@@ -123,7 +123,7 @@ async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
     ] {
         streams.push((connect_and_send(&gateway, begun).await, answer));
     }
-    // The answer to a later connection shows that the gateway has read the others.
+    // A response on a later connection shows that the gateway has read the earlier connections.
     raw(
         gateway.address,
         "CONNECT a:1 HTTP/1.1\r\nconnection: close\r\n\r\n",
@@ -136,7 +136,7 @@ async fn an_unfinished_head_or_body_is_closed_long_before_an_idle_connection() {
         stream.read_to_string(&mut answer).await.expect("closed");
         assert!(answer.starts_with(expected), "{answer}");
     }
-    // On the paused clock.
+    // The elapsed time is measured on tokio's paused clock.
     assert!(start.elapsed() < Duration::from_secs(20));
 }
 
@@ -171,7 +171,8 @@ async fn an_oversized_body_is_refused_without_the_backend() {
 
 #[tokio::test]
 async fn stalled_streams_leave_the_connection_window_to_other_calls() {
-    // Each address has one permit. Its first stream keeps it, so nobody reads the others.
+    // Each address gets one throttle permit. Its first stream holds the permit, so its other streams are
+    // never read.
     let gateway = Gateway::start_with(|settings| {
         settings.trusted_proxies = "127.0.0.1".parse().expect("an address");
         settings.max_calls_per_address = 8;

@@ -1,4 +1,5 @@
-//! Tests what the backend sees of a WebSocket's client. `src/socket_messages.rs` tests the rules for frames.
+//! Tests what the backend receives from a WebSocket client. The framing rules are tested in
+//! `src/socket_messages.rs`.
 
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -11,7 +12,8 @@ use crate::support::{Gateway, soon};
 const PING: &[u8] = b"\x89\x80mask";
 const MESSAGE: &[u8] = b"\x82\x81mask!";
 
-/// Opens a WebSocket that asks for compression, and waits for the `greeting`. Returns the caller's end and the backend's.
+/// Opens a WebSocket that requests compression, and waits for the backend's `greeting`. Returns the client's
+/// stream and the backend's stream.
 async fn open(gateway: &Gateway, greeting: &[u8]) -> (TcpStream, TcpStream) {
     let mut caller = TcpStream::connect(gateway.address).await.expect("connected");
     let upgrade = "GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\

@@ -63,7 +63,7 @@ impl Drop for Folder {
     }
 }
 
-/// Serves with TLS in front of a port where nobody listens.
+/// Starts a TLS gateway whose backend port has no listener, and returns the gateway's address.
 async fn serve(certificate: Certificate) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("an address");
@@ -77,7 +77,7 @@ async fn serve(certificate: Certificate) -> SocketAddr {
     address
 }
 
-/// Connects as a client that trusts only `trusted`.
+/// Opens a TLS connection as a client that trusts only the certificate `trusted`.
 async fn connect(
     address: SocketAddr,
     trusted: &CertificateDer<'static>,

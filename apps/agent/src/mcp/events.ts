@@ -1,11 +1,14 @@
-/** Announces new messages as MCP Events. An event has no content: it wakes the model, which then calls `receive`. */
+/**
+ * Publishes new messages as MCP Events. An event carries no message content: it only wakes the model, which then calls
+ * `receive`.
+ */
 import { judgePost } from "@conclave/client/app";
 import { EventsError, EventsExtension } from "@modelcontextprotocol/server/ext/events";
 import * as z from "zod";
 import type { Allowlist } from "../allowlist.js";
 import type { Session } from "./session.js";
 
-/** How often a subscription looks into the inbox, which is in memory. */
+/** How often a subscription polls the inbox. Polling is cheap because the inbox is in memory. */
 const CHECK_MS = 1_000;
 
 export function messageEvents(session: Session, allowlist: Allowlist): EventsExtension {
@@ -24,7 +27,8 @@ export function messageEvents(session: Session, allowlist: Allowlist): EventsExt
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
         if (cursor === null || standing === "blocked") continue;
-        // A stranger's device is judged by `receive`, so that its lookup delays no event.
+        // Skip messages from retired or suspended devices. A stranger's device is checked later, by `receive`, so that
+        // its Registry lookup does not delay any event.
         if (standing === "known" && (await judgePost(endpoint, message.address, message)).device !== "ok") continue;
         events.push({
           eventId: id,

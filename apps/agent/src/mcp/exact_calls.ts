@@ -1,6 +1,7 @@
 /**
- * Checks each tool call while it is still text. The MCP library parses it with the usual readers, which repair their input.
- * A call that they would change gets a note in its `_meta`, and the tool then fails with that note.
+ * Validates each tool call as raw text, before the MCP library parses it with the standard decoders, which silently
+ * repair their input. If parsing would alter a call, a note is added to its `_meta`, and the tool then fails with that
+ * note as its error message.
  */
 import { Buffer, isUtf8 } from "node:buffer";
 import { Transform, type TransformCallback } from "node:stream";
@@ -9,12 +10,15 @@ import { describeDifference, Input, parseJson } from "../exact.js";
 
 const NOTE = "conclave/inexact";
 
-/** The library's own limit for a message. */
+/** The maximum size of a JSON-RPC line, which matches the MCP library's own message limit. */
 const LINE_BYTES_MAX = 10 << 20;
 
 const LINE_FEED = 0x0a;
 
-/** Passes lines of JSON-RPC on. Fails at a line that is too long. */
+/**
+ * A stream that forwards JSON-RPC lines, flagging in `_meta` any tool call that parsing would alter. It fails if a line
+ * is too long.
+ */
 export class ExactCalls extends Transform {
   #pieces: Buffer[] = [];
   #length = 0;
@@ -31,7 +35,11 @@ export class ExactCalls extends Transform {
   }
 }
 
-/** @throws {@link AgentError} `content-invalid` if a call's `_meta` has the note. */
+/**
+ * Rejects a tool call that `ExactCalls` has flagged because parsing would alter it.
+ *
+ * @throws {@link AgentError} `content-invalid` if the call's `_meta` contains the flag.
+ */
 export function requireExact(meta: Readonly<Record<string, unknown>> | undefined): void {
   const note = meta?.[NOTE];
   if (typeof note === "string") throw new AgentError("content-invalid", `${note}. Nothing was sent`);
@@ -39,7 +47,7 @@ export function requireExact(meta: Readonly<Record<string, unknown>> | undefined
 
 function noted(line: Buffer): Buffer | string {
   const isText = isUtf8(line);
-  // Every byte is a character of Latin-1, so the call's id can still be read.
+  // Fall back to Latin-1, in which every byte is valid, so that the call's id can still be read.
   const parsed = parseJson(new Input(line, isText ? "UTF-8" : "latin1").text("a message"));
   const message = Object(parsed?.value) as { method?: unknown; params?: { _meta?: object } };
   if (parsed === undefined || message.method !== "tools/call") return line;

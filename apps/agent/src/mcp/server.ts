@@ -1,4 +1,6 @@
-/** The MCP server on standard input and output. The SDK serves the revisions 2026-07-28 and 2025-06-18 alike. */
+/**
+ * The MCP server, on standard input and output. The SDK supports both the 2026-07-28 and 2025-06-18 protocol revisions.
+ */
 import process from "node:process";
 import { finished } from "node:stream/promises";
 import { McpServer } from "@modelcontextprotocol/server";
@@ -13,7 +15,7 @@ import { ExactCalls } from "./exact_calls.js";
 import { Session } from "./session.js";
 import { registerTools, UNTRUSTED } from "./tools.js";
 
-/** Serves until the host closes standard input or the signal aborts. */
+/** Runs the MCP server until the host closes standard input or the signal aborts. */
 export async function serveMcp(options: AgentOptions, version: string, signal: AbortSignal): Promise<void> {
   const folder = options.files ? Folder.fenced(options.files) : undefined;
   const session = new Session((closing) => openAgent(options, closing));

@@ -2,10 +2,13 @@
 import type { Delivery, Endpoint } from "@conclave/client";
 import { AgentError, report } from "../errors.js";
 
-/** Beyond this many, the oldest message must be received again before it can be acknowledged. */
+/**
+ * How many received messages are remembered. Beyond this, the oldest is evicted and must be received again before it
+ * can be acknowledged.
+ */
 const RECEIVED_MAX = 1_024;
 
-/** The pause before the agent is opened again after a passing failure. */
+/** The delay before the agent is reopened after a transient failure. */
 const REOPEN_MS = 5_000;
 
 export class Session {
@@ -14,13 +17,16 @@ export class Session {
   readonly #received = new Map<string, Delivery>();
   #endpoint: Promise<Endpoint> | undefined;
 
-  /** Starts to open the agent: others can only post to it while it is online. */
+  /** Starts opening the agent straight away, because others can only post to it while it is online. */
   constructor(open: (signal: AbortSignal) => Promise<Endpoint>) {
     this.#open = open;
     void this.endpoint();
   }
 
-  /** Opens the agent again after a failure. The server stays up meanwhile, so that the model sees the error. */
+  /**
+   * Returns the endpoint, reopening it if it has failed. The server stays up after a failure so that the model can see
+   * the error.
+   */
   endpoint(): Promise<Endpoint> {
     if (this.#endpoint === undefined) {
       const ended = (failure: unknown): void => {
@@ -37,7 +43,7 @@ export class Session {
     return this.#endpoint;
   }
 
-  /** Notes that the model has been shown these messages. */
+  /** Records that the model has been shown these messages, which allows it to acknowledge them. */
   remember(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
       this.#received.delete(delivery.id);
@@ -46,7 +52,12 @@ export class Session {
     for (const id of [...this.#received.keys()].slice(0, -RECEIVED_MAX)) this.#received.delete(id);
   }
 
-  /** @throws {@link AgentError} `not-received`, so that a model cannot drop a message that it has not read. */
+  /**
+   * Returns the delivery with this id from among those that the model has been shown.
+   *
+   * @throws {@link AgentError} `not-received` for any other id, so that a model cannot acknowledge a message that it
+   *   has not read.
+   */
   received(id: string): Delivery {
     const delivery = this.#received.get(id);
     if (delivery === undefined)
@@ -61,7 +72,7 @@ export class Session {
     this.#closing.abort();
     await this.#endpoint?.then(
       (endpoint) => endpoint.close(),
-      // Expected: the abort above has cancelled the opening.
+      // Expected: the abort above cancelled opening the endpoint.
       () => undefined,
     );
   }

@@ -1,4 +1,4 @@
-/** The two ways to hand a message over: to a program, and to a server. */
+/** The two handlers to which `serve` can deliver a message: a local program and a webhook. */
 import { Buffer } from "node:buffer";
 import { spawn } from "node:child_process";
 import { createHmac } from "node:crypto";
@@ -10,18 +10,24 @@ import { AgentError } from "../errors.js";
 import { Input } from "../exact.js";
 import type { MessageView } from "../views.js";
 
-/** Resolves with its output if the message was accepted. Rejects when the signal aborts. */
+/**
+ * Delivers one message to a program or webhook. Resolves with the output if the message was accepted, and rejects if
+ * delivery fails or the signal aborts.
+ */
 export type Handler = (message: MessageView, signal: AbortSignal) => Promise<Input>;
 
-/** The shortest secret that Standard Webhooks allows. */
+/** The minimum secret length that the Standard Webhooks specification allows. */
 const SECRET_BYTES_MIN = 24;
 
 /**
- * Runs a shell command with the message as JSON on its standard input. Nothing of the message becomes part of the command.
- * If `isCaptured`, it has ended when its standard output is closed, as with the shell's `$(…)`. Otherwise it writes to this command's standard error.
+ * Returns a handler that runs a shell command with the message as JSON on standard input. No part of the message is
+ * interpolated into the command.
+ *
+ * If `isCaptured` is set, the program's standard output is captured, and the program has finished once that stream is
+ * closed, as with the shell's `$(…)`. Otherwise its output goes to this process's standard error.
  */
 export function programHandler(command: string, environment: NodeJS.ProcessEnv, isCaptured: boolean): Handler {
-  // In a process group of its own, everything that the shell started can be stopped together.
+  // Give the shell its own process group, so that everything it starts can be killed together.
   const detached = process.platform !== "win32";
   return async (message, signal) => {
     const env = {
@@ -38,7 +44,7 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
       env,
       stdio: ["pipe", isCaptured ? "pipe" : process.stderr.fd, "inherit"],
     });
-    // The program need not read its input.
+    // Ignore write errors, because the program does not have to read its input.
     child.stdin?.on("error", () => undefined).end(`${markedJson(message)}\n`);
     try {
       const [output, [status, killer]] = await Promise.all([
@@ -53,7 +59,10 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
   };
 }
 
-/** Posts the message to a URL, signed as Standard Webhooks says. Every attempt has the same `webhook-id`. */
+/**
+ * Returns a handler that POSTs the message to `url`, signed according to Standard Webhooks. Retries reuse the same
+ * `webhook-id`.
+ */
 export function webhookHandler(url: string, isCaptured: boolean, secret = ""): Handler {
   if (!/^https?:$/.test(URL.parse(url)?.protocol ?? ""))
     throw new AgentError("usage", "--webhook needs an http or https URL");
@@ -79,7 +88,7 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
     };
     const response = await post(url, headers, body, signal);
     try {
-      // A redirect is not followed: one to a login page would end in a 200.
+      // Redirects count as failures, because following one to a login page would end in a misleading 200.
       const { statusCode = 0 } = response;
       if (statusCode < 200 || statusCode > 299) throw new Error(`the server answered with status ${statusCode}`);
       const charset = /;\s*charset="?([\w-]+)/i.exec(response.headers["content-type"] ?? "")?.[1];
@@ -90,14 +99,17 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
   };
 }
 
-/** Only the signal limits the wait. `fetch` would give up after five minutes, and refuses some ports. */
+/**
+ * Sends a POST request with no timeout other than `signal`. Avoids `fetch`, which times out after five minutes and
+ * blocks some ports.
+ */
 function post(
   url: string,
   headers: Readonly<Record<string, string>>,
   body: string,
   signal: AbortSignal,
 ): Promise<IncomingMessage> {
-  // An `import` of these modules would slow down the start of every command.
+  // Loaded lazily, because importing these modules would slow down every command's startup.
   const { request } =
     new URL(url).protocol === "https:" ? process.getBuiltinModule("node:https") : process.getBuiltinModule("node:http");
   return new Promise((resolve, reject) => {
@@ -109,6 +121,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch {
-    // Expected: the process has just ended.
+    // Expected: the process has already exited.
   }
 }

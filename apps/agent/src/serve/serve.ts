@@ -1,4 +1,4 @@
-/** Connects a program or a server to the client's `serve`, which has the loop. */
+/** Connects a program or webhook handler to the client's `serve`, which runs the delivery loop. */
 import { type AgentAddress, ConclaveError, type Endpoint } from "@conclave/client";
 import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/app";
 import type { Allowlist } from "../allowlist.js";
@@ -9,27 +9,31 @@ import { messageView } from "../views.js";
 import type { Handler } from "./handlers.js";
 
 export interface Serving {
-  /** The limit for one attempt. */
+  /** The timeout for each delivery attempt. */
   readonly timeoutMs: number;
-  /** The most attempts at once. */
+  /** The maximum number of concurrent delivery attempts. */
   readonly concurrency: number;
-  /** Whether the handler's output is sent back. */
+  /** Whether the handler's output is sent back as a reply. */
   readonly reply: boolean;
   readonly allowlist: Allowlist;
   readonly signal: AbortSignal;
   readonly log: (event: ServeEvent["kind"], id: string, sender: AgentAddress, detail?: string) => void;
 }
 
-/** Serves until the signal aborts. Throws if the endpoint fails, or if another process already takes this agent's messages. */
+/**
+ * Delivers incoming messages to `handler` until the signal aborts. Throws if the endpoint fails, or if another process
+ * is already serving this agent's messages.
+ */
 export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving): Promise<void> {
   const { reply, allowlist, log, ...options } = serving;
   const shown = new Shown("command", "mcp");
   const handle: MessageHandler = async (message, { id, standing, signal }) => {
-    // The program may reply by itself, with either the command or the MCP tool.
+    // Record the message as shown to both readers, because the program may send its own reply with either the command
+    // or the MCP tool.
     await shown.record(endpoint, message.address, [message]);
     const output = await handler(messageView({ id, standing, message }), signal);
     if (!reply) return undefined;
-    // The program has succeeded, so a reply that cannot be sent must not run it again.
+    // The program has already succeeded, so a reply that cannot be sent is dropped instead of triggering a retry.
     const drop = (error: unknown): undefined => {
       log("reply-dropped", id, message.sender, report(error).message);
     };
@@ -43,7 +47,8 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
   };
   return serve(endpoint, handle, {
     ...options,
-    // Any stranger becomes known by a reply, so the agents of `--known` have turns of their own.
+    // Any stranger becomes known once it gets a reply, so the agents listed in `--known` are scheduled separately from
+    // other known senders.
     preferred: allowlist.listed ?? [],
     admits: (delivery) => allowlist.admits(delivery),
     onEvent: (event) => log(event.kind, event.id, event.sender, detailOf(event)),
@@ -56,9 +61,13 @@ function detailOf(event: ServeEvent): string | undefined {
   return event.kind === "failed" ? `${message}; next attempt in ${event.retryInMs / 1000} s` : message;
 }
 
-/** @throws if the output is too long, or is no valid text. */
+/**
+ * Converts a handler's output to the text of a reply. Returns `undefined` if the output is blank.
+ *
+ * @throws if the output is too long or is not valid text.
+ */
 function replyText(output: Input): string | undefined {
-  // Like the shell's `$(…)`, drop only the line ends after the output.
+  // Like the shell's `$(…)`, strip only trailing line breaks.
   const text = output.text("the reply").replace(/(?<![\r\n])[\r\n]+$/, "");
   return text.trim() === "" ? undefined : text;
 }

@@ -10,10 +10,10 @@ use tokio::{
 
 use super::{SOON, soon};
 
-/// A request's head.
+/// The request line and headers of an HTTP/1.1 request.
 #[derive(Debug)]
 pub(crate) struct Head {
-    /// The first line.
+    /// The request line.
     pub(crate) line: String,
     fields: Vec<(String, String)>,
 }
@@ -68,7 +68,7 @@ impl Connection {
         String::from_utf8_lossy(&line).trim_end().to_owned()
     }
 
-    /// The head of the next request.
+    /// Reads the request line and headers of the next request.
     pub(crate) async fn head(&mut self) -> Head {
         let line = self.line().await;
         let mut fields = Vec::new();
@@ -86,7 +86,7 @@ impl Connection {
         head
     }
 
-    /// The next chunk of a request's body; empty at its end.
+    /// Reads the next chunk of a chunked request body. An empty chunk marks the end.
     pub(crate) async fn chunk(&mut self) -> Vec<u8> {
         let size = self.line().await;
         let size = usize::from_str_radix(&size, 16).expect("a chunk's size");
@@ -95,7 +95,7 @@ impl Connection {
         chunk
     }
 
-    /// The whole body of a request.
+    /// Reads the whole request body.
     pub(crate) async fn body(&mut self) -> Vec<u8> {
         if let Some(length) = self.length {
             return self.take(length).await;
@@ -110,27 +110,27 @@ impl Connection {
         }
     }
 
-    /// Sends bytes as they are.
+    /// Sends raw bytes, without any framing.
     pub(crate) async fn send(&mut self, bytes: impl AsRef<[u8]>) {
         soon("the gateway to read", self.stream.write_all(bytes.as_ref()))
             .await
             .expect("writable");
     }
 
-    /// Sends one chunk of an answer's body; an empty one ends it.
+    /// Sends one chunk of the response body. An empty chunk ends the body.
     pub(crate) async fn send_chunk(&mut self, bytes: &[u8]) {
         let head = format!("{:x}\r\n", bytes.len());
         self.send([head.as_bytes(), bytes, b"\r\n"].concat()).await;
     }
 
-    /// Answers with these frames, and ends the answer.
+    /// Sends a complete gRPC-Web response with `frames` as its body.
     pub(crate) async fn answer(&mut self, frames: &[u8]) {
         self.send(GRPC_WEB).await;
         self.send_chunk(frames).await;
         self.send_chunk(&[]).await;
     }
 
-    /// Waits until the gateway has closed the connection by a reset, which workerd notices at once.
+    /// Waits for the gateway to close the connection with a TCP reset, which workerd notices immediately.
     pub(crate) async fn reset(&mut self) {
         let mut rest = [0; 4096];
         loop {
@@ -157,7 +157,7 @@ impl Connection {
         }
     }
 
-    /// Writes until that fails.
+    /// Keeps writing until a write fails, and returns the kind of error.
     async fn fill(&mut self) -> Result<(), ErrorKind> {
         loop {
             self.stream

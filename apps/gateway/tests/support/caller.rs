@@ -19,20 +19,20 @@ use super::soon;
 /// The connection's flow-control window in bytes. Larger than the window of a single call.
 const CONNECTION_WINDOW_BYTES: u32 = 1 << 20;
 
-/// A connection in HTTP/2.
+/// An HTTP/2 client connection to the gateway.
 pub(crate) struct Caller {
     pub(crate) requests: SendRequest<Bytes>,
-    /// Ends when the connection does.
+    /// The task that drives the connection, which completes when the connection closes.
     pub(crate) connection: JoinHandle<Result<(), h2::Error>>,
 }
 
-/// A call under way.
+/// A call in progress.
 pub(crate) struct Call {
     pub(crate) response: ResponseFuture,
     pub(crate) request: SendStream<Bytes>,
 }
 
-/// A call that has ended.
+/// The complete response to a finished call.
 #[derive(Debug)]
 pub(crate) struct Ended {
     pub(crate) head: Response<()>,
@@ -104,7 +104,7 @@ impl Caller {
 }
 
 impl Call {
-    /// Sends bytes. h2 buffers them until flow control allows it.
+    /// Sends request bytes, which h2 buffers until flow control lets them through.
     pub(crate) fn send(&mut self, bytes: &[u8], is_last: bool) {
         self.request
             .send_data(Bytes::copy_from_slice(bytes), is_last)
@@ -126,7 +126,7 @@ impl Call {
     }
 }
 
-/// The next bytes of an answer.
+/// Reads the next chunk of a response body.
 pub(crate) async fn data(answer: &mut Response<RecvStream>) -> Bytes {
     let bytes = soon("data", answer.body_mut().data())
         .await

@@ -51,7 +51,7 @@ impl Gateway {
         }
     }
 
-    /// The next connection that the gateway makes to the backend.
+    /// Accepts the next connection from the gateway to the fake backend.
     pub(crate) async fn backend(&self) -> Connection {
         let (stream, _) = soon("a connection to the backend", self.backend.accept())
             .await
@@ -65,18 +65,18 @@ impl Gateway {
     }
 }
 
-/// A frame of a message, or of trailers with flag 0x80.
+/// Builds a gRPC-Web frame. `flag` is 0 for a message and 0x80 for trailers.
 pub(crate) fn frame(flag: u8, payload: &[u8]) -> Vec<u8> {
     let length = u32::try_from(payload.len()).expect("short");
     [&[flag][..], &length.to_be_bytes(), payload].concat()
 }
 
-/// A frame of a message.
+/// Builds a gRPC message frame.
 pub(crate) fn message(payload: &[u8]) -> Vec<u8> {
     frame(0, payload)
 }
 
-/// A frame of trailers.
+/// Builds a gRPC-Web trailer frame.
 pub(crate) fn trailers(text: &str) -> Vec<u8> {
     frame(0x80, text.as_bytes())
 }

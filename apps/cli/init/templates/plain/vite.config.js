@@ -1,6 +1,9 @@
 import { defineConfig } from "vite";
 
-/** Cloudflare's plugin warns that it ignores `build` in wrangler.jsonc. That is intended, so this drops that one warning. */
+/**
+ * Loads Cloudflare's Vite plugin, and suppresses its warning that it ignores `build` in wrangler.jsonc, which is
+ * intended.
+ */
 async function cloudflare() {
   const { warn } = console;
   const isAboutBuild = /using Vite:\s+- `build` which is not relevant.*\s*$/;
@@ -8,15 +11,16 @@ async function cloudflare() {
   return (await import("@cloudflare/vite-plugin")).cloudflare();
 }
 
-// `vite` runs the Worker beside the page. `vite build` builds only the page: wrangler calls it, and then bundles the Worker.
-// Cloudflare's plugin takes longer to load than the page takes to build, so only `vite` loads it.
+// `vite` runs the Worker alongside the page. `vite build` builds only the page: wrangler calls it and then bundles the
+// Worker. Cloudflare's plugin takes longer to load than the page takes to build, so only the dev server loads it.
 export default defineConfig(async ({ command }) => ({
   plugins: command === "serve" ? [await cloudflare()] : [],
   server: {
     host: "127.0.0.1",
     port: 8787,
     strictPort: true,
-    // Vite serves every file of the project, and these have keys or messages. Cloudflare's plugin adds .dev.vars and .env.
+    // Vite serves every file in the project, so block those that contain keys or messages. Cloudflare's plugin also
+    // blocks .dev.vars and .env.
     fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl"] },
   },
 }));

@@ -7,12 +7,18 @@ import { Markdown } from "./Markdown.tsx";
 import { ModelSetup } from "./ModelSetup.tsx";
 import { Action } from "./parts.tsx";
 
-/** Markdown can hide signed words, so only the assistant's text is formatted. The text above a card needs no formatting. */
+/**
+ * Renders the assistant's text-only posts as Markdown. Other authors' posts stay unformatted, because Markdown can hide
+ * signed words. The text above a proposal card needs no formatting.
+ */
 function renderText({ text, row }: PostText) {
   return row.from === ASSISTANT && row.parts.length === 1 && <Markdown text={text} />;
 }
 
-/** Returns the user's latest message, if the assistant has received it and not answered yet. A card's Yes or No has no draft. */
+/**
+ * Returns the user's latest message if the assistant has received it but not yet replied. A Yes or No on a proposal
+ * card is ignored, because its reply has no draft.
+ */
 function findUnanswered(rows: readonly Row[]) {
   const latest = rows.findLast(({ mine, quotation }) => mine && quotation === undefined);
   if (latest?.status !== "certified") return undefined;
@@ -21,7 +27,10 @@ function findUnanswered(rows: readonly Row[]) {
   return rows.some(isAnswer) ? undefined : latest;
 }
 
-/** The open conversation. With the assistant, it also has the draft of the next answer, and the button "New chat". */
+/**
+ * The open conversation. If the assistant is a member, it also shows the draft of the next reply and a "New chat"
+ * button.
+ */
 export function Conversation() {
   const { address, select } = useSelectedConversation();
   const { members, rows, hasNewer, isEnded, send } = useConversation(address);

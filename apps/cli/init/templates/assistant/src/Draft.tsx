@@ -4,13 +4,18 @@ import { useDeferredValue, useEffect, useState } from "react";
 import { Markdown } from "./Markdown.tsx";
 import { Action } from "./parts.tsx";
 
-/** While there is no draft, the page asks for it with exponential backoff. */
+/** The exponential backoff with which the page polls until a draft is available. */
 const POLL_MS = { first: 200, factor: 1.4, longest: 20_000 };
 
-/** After this many requests without a draft, which take about five seconds, the page says that the answer is late. */
+/**
+ * How many polls without a draft (about five seconds' worth) it takes for the page to report that the answer is late.
+ */
 const POLLS_UNTIL_LATE = 8;
 
-/** A draft is `pending` before the model writes, and again until the signed post replaces it. It is `late` if that takes long. */
+/**
+ * The state of a draft. It is `pending` before the model starts writing, and again afterwards until the signed post
+ * replaces it. It becomes `late` if either wait drags on.
+ */
 type Phase = "pending" | "writing" | "late";
 
 interface Listener {
@@ -18,7 +23,10 @@ interface Listener {
   onText(text: string): void;
 }
 
-/** `post` is the hash of the user's post that is being answered. */
+/**
+ * Shows the assistant's unsigned answer as the model writes it. `post` is the hash of the user's post that is being
+ * answered.
+ */
 export function Draft({ post }: { post: string }) {
   const [phase, onPhase] = useState<Phase>("pending");
   const [latestText, onText] = useState("");
@@ -35,7 +43,7 @@ export function Draft({ post }: { post: string }) {
   }
 
   return (
-    // A screen reader announces the signed post, rather than each word of the draft.
+    // Screen readers should announce the final signed post, not each word of the draft.
     <div className="draft" aria-live="off">
       <div className="draft-text">{text ? <Markdown text={text} /> : "Thinking…"}</div>
       <div className="draft-status">
@@ -50,7 +58,10 @@ export function Draft({ post }: { post: string }) {
   );
 }
 
-/** Reports the draft's state until `signal` aborts. A draft can start late, and can start again after a failure. */
+/**
+ * Polls for the draft and reports its phase and text until `signal` aborts. A draft may start late, or restart after a
+ * failure.
+ */
 async function follow(post: string, listener: Listener, signal: AbortSignal) {
   for (let polls = 0; !signal.aborted; polls++) {
     try {
@@ -60,7 +71,7 @@ async function follow(post: string, listener: Listener, signal: AbortSignal) {
         polls = 0;
       }
     } catch (error) {
-      // The signed answer does not depend on this request, so the next round simply tries again.
+      // The signed answer does not depend on this request, so just retry on the next poll.
       if (!signal.aborted) console.warn("The draft could not be loaded", error);
     }
     if (polls >= POLLS_UNTIL_LATE && !signal.aborted) listener.onPhase("late");

@@ -1,12 +1,16 @@
-// Renders the assistant's Markdown. A model can be talked into writing anything, so its text must not load or run
-// anything, and must not freeze the page. markdown-it parses it, and this file builds the elements, without any HTML.
+// Renders the assistant's Markdown. A model can be talked into writing anything, so its text must not be able to load
+// or run anything, or freeze the page. markdown-it only parses the text. This file builds the React elements itself,
+// without going through HTML.
 
 import { markHidden } from "@conclave/client";
 import type { Token } from "markdown-it";
 import { createElement, memo, type ReactNode } from "react";
 import { parseMarkdown } from "./markdown_tokens.ts";
 
-/** A few kilobytes of Markdown can expand to a huge table or a very deep tree. Such a text is shown unformatted. */
+/**
+ * The limits beyond which text is shown unformatted. A few kilobytes of Markdown can expand into a huge table or a very
+ * deep tree.
+ */
 const TOKENS_MAX = 20_000;
 const DEPTH_MAX = 40;
 
@@ -37,7 +41,7 @@ function toNodes(tokens: Token[]) {
 
 // oxlint-disable-next-line conclave/no-raw-content -- This is the content of a token, and not of a post.
 function leaf({ type, content }: Token, key: number): ReactNode {
-  // A character reference such as `&#x202E;` becomes a hidden character only now.
+  // Mark hidden characters after parsing, because that is when references such as `&#x202E;` are decoded.
   const text = markHidden(content);
   switch (type) {
     case "softbreak":
@@ -54,7 +58,8 @@ function leaf({ type, content }: Token, key: number): ReactNode {
           <code>{text}</code>
         </pre>
       );
-    // The browser would fetch an image without a click, and its URL could carry the conversation to a stranger.
+    // Never render images: the browser would fetch one without a click, and its URL could leak the conversation to a
+    // third party.
     case "image":
       return `[Image: ${text}]`;
     default:
@@ -66,7 +71,8 @@ function container(opening: Token, children: ReactNode[], key: number): ReactNod
   if (opening.tag !== "a") return createElement(opening.tag, { key, start: opening.attrGet("start") }, children);
   const href = String(opening.attrGet("href"));
   if (!/^https?:\/\//.test(href) || !URL.canParse(href)) return <span key={key}>{children}</span>;
-  // A link's text can claim any destination, so the real host follows it unless the text already starts with that host.
+  // Link text can claim any destination, so show the real host after it, unless the text already starts with the link's
+  // origin.
   const { host, origin } = new URL(href);
   const showsHost = children.length === 1 && `${children[0]}/`.startsWith(`${origin}/`);
   return (

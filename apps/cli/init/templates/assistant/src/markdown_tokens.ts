@@ -1,33 +1,44 @@
-// Parses Markdown into the flat list of tokens that `Markdown.tsx` draws, and corrects where markdown-it ends a link.
+// Parses Markdown into the flat list of tokens that `Markdown.tsx` renders, and corrects markdown-it's detection of
+// where a link ends.
 
 import MarkdownIt, { type Token } from "markdown-it";
 
 const parser = new MarkdownIt({ linkify: true });
 
-/** Where a URL ends at the latest. These double marks are rare in URLs, except in a glob before a slash. */
+/**
+ * Matches what always ends a URL: whitespace, CJK commas and full stops, `**` and `~~`. The last two are rare in URLs,
+ * except for a `**` glob before a slash.
+ */
 const URL_END = /[\s、。，]|\*\*(?!\/)|~~/;
-/** A final `*` or `_` can close an emphasis, but can also belong to the URL. */
+/** Matches a trailing `*` or `_`, which could either close emphasis or be part of the URL. */
 const AMBIGUOUS_END = /[*_][^\p{L}\p{N}]*$/u;
-/** The underscores of a name such as `__init__` close nothing. */
+/** Matches a name such as `__init__`, whose underscores do not close emphasis. */
 const PYTHON_NAME = /__[a-z]\w*?__/g;
-/** The underscore of `^_^`, `-_-`, `>_<` or `@_ann`. */
+/** Matches an underscore that is not an emphasis marker, as in `^_^`, `-_-`, `>_<` or `@_ann`. */
 const STRAY_UNDERSCORE = /(?<=[-^])_[-^]|_<\s|(?<=@)_/y;
 
-/** What visibly ends a URL even if a word follows: a bracket, a quote, wide punctuation or East Asian text. */
+/**
+ * Matches text that visibly ends a URL even if a word follows: a bracket, a quote, full-width punctuation or East Asian
+ * script.
+ */
 const CLEAR_END =
   /^[.:;!?]*[,"'<>—…、。，！？：；\p{Ps}\p{Pe}\p{Pi}\p{Pf}\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Hangul}]/u;
-/** A further letter or digit before the next visible gap. A hair space, for example, leaves no gap. */
+/**
+ * Matches text that has a letter or digit before the next visible space, and so appears to continue a URL. A hair
+ * space, for example, is not visible.
+ */
 const MORE_OF_URL = /^[^ \t\xa0\u3000]*[\p{L}\p{N}]/u;
 
-// markdown-it looks for URLs twice: before it parses emphasis, and afterwards in the remaining text. The first pass
-// would swallow the closing marks of `_https://example.org/offer_`, so an ambiguous URL is left to the second.
+// markdown-it detects URLs in two passes: before parsing emphasis, and afterwards in the remaining text. The first pass
+// would swallow the closing marker of `_https://example.org/offer_`, so ambiguous URLs are left to the second.
 const matchAtStart = parser.linkify.matchAtStart.bind(parser.linkify);
 parser.linkify.matchAtStart = (text) => {
   const [word] = text.split(URL_END, 1);
   return AMBIGUOUS_END.test(word.replace(PYTHON_NAME, "name").slice(-8)) ? null : matchAtStart(word);
 };
 
-// A stray underscore must not open an emphasis, which would take the final `_` of a later URL for its closing mark.
+// A stray underscore must not open emphasis, because the trailing `_` of a later URL would be mistaken for the closing
+// marker.
 parser.inline.ruler.before("emphasis", "stray_underscore", (state, silent) => {
   STRAY_UNDERSCORE.lastIndex = state.pos;
   if (!STRAY_UNDERSCORE.test(state.src)) return false;
@@ -36,14 +47,17 @@ parser.inline.ruler.before("emphasis", "stray_underscore", (state, silent) => {
   return true;
 });
 
-/** Returns the opening, closing and leaf tokens of a text. Those with `hidden` set must not be drawn. */
+/**
+ * Parses Markdown into a flat list of opening, closing and leaf tokens. Tokens with `hidden` set must not be rendered.
+ */
 export function parseMarkdown(text: string): Token[] {
   const tokens = parser.parse(text, {}).flatMap((token) => (token.type === "inline" ? (token.children ?? []) : token));
   let opening = 0;
   for (const [index, token] of tokens.entries()) {
     if (token.type === "link_open") opening = index;
     if (token.type !== "link_close") continue;
-    // A link to `https://bank.ex` that is directly followed by `ample/login` would look like a longer address.
+    // Remove a link to `https://bank.ex` that is directly followed by `ample/login`, because it would look like a link
+    // to a longer URL.
     const showsUrl = /^https?:\/\//i.test(tokens.slice(opening, index).map(textOf).join(""));
     if (showsUrl && continuesWord(tokens, index + 1)) tokens[opening].hidden = token.hidden = true;
   }
@@ -53,7 +67,7 @@ export function parseMarkdown(text: string): Token[] {
 // oxlint-disable-next-line conclave/no-raw-content -- This is the content of a token, and not of a post.
 const textOf = ({ content }: Token) => content;
 
-/** Whether the tokens from `start` on are drawn as more of the preceding word. */
+/** Returns whether the tokens from `start` onwards would appear to continue the preceding word when rendered. */
 function continuesWord(tokens: Token[], start: number) {
   let rest = "";
   for (let index = start; index < tokens.length; index++) {

@@ -1,4 +1,4 @@
-// Runs the real Worker with empty storage. An endpoint in memory plays the person, and a scripted server plays the model.
+// Runs the real Worker with empty storage. An in-memory endpoint acts as the user, and a scripted server as the model.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -31,7 +31,7 @@ test("the model proposes an order, and the user's yes places it", { timeout: 120
   const { hash, content } = (await replies.next()).value!.message;
   assert.deepEqual(readContent(content).data, [{ order: "a pizza", for: dana.user }]);
 
-  // This is the post that the card's button sends.
+  // Send the same post as the proposal card's Yes button.
   await dana.send(assistant, withContext("Yes", { at: await dana.checkedNow(), after: hash, replyTo: hash }));
   assert.match(contentText((await replies.next()).value!.message.content), /I have ordered it/);
 });

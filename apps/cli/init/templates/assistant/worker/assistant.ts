@@ -9,7 +9,10 @@ import { Orders, readChoice } from "./orders.ts";
 import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
 import { isNewChat, readAround, readTurns, REJECTED, supersedes, toMessages, type Turn } from "./prompt.ts";
 
-/** Below the five minutes after which `onMessage` fails, so that a slow model's text is not lost. */
+/**
+ * The time limit for one answer. It is below the five-minute timeout of `onMessage`, so that a slow model's partial
+ * text is not lost.
+ */
 const ANSWER_MS_MAX = 240_000;
 
 /** How long a message is retried while the model is unreachable. */
@@ -18,7 +21,7 @@ const OUTAGE_MS_MAX = 3_600_000;
 export class Assistant extends AgentObject<Env> {
   readonly #orders = new Orders(this.ctx.storage.kv);
   readonly #pictures = new PictureLoader((error) => this.onError(error));
-  /** The answers in progress, by the hash of the post that they answer. */
+  /** The answers in progress, keyed by the hash of the post that they reply to. */
   readonly #drafts = new Map<string, Draft>();
 
   protected options() {
@@ -26,9 +29,11 @@ export class Assistant extends AgentObject<Env> {
     return { concurrency: 32 };
   }
 
-  /** Receives each post once it is certified, and returns the reply. If it throws, the post is delivered again later. */
+  /**
+   * Receives each post once it is certified, and returns the reply. If it throws, the post is delivered again later.
+   */
   protected onMessage(message: Message, context: MessageContext) {
-    // Code decides about an order. The model has no say in it.
+    // Orders are placed or declined by code, never by the model.
     const choice = readChoice(message);
     if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, message, choice));
 
@@ -43,12 +48,15 @@ export class Assistant extends AgentObject<Env> {
     this.#orders.erase(user);
   }
 
-  /** Streams the answer to a post of `user`. Returns `null` if the model is not writing one. */
+  /**
+   * Returns a stream of the draft answer to `user`'s post with the hash `post`, or `null` if the model is not writing
+   * one.
+   */
   readDraft(post: string, user: string) {
     return this.#draftOf(post, user)?.read() ?? null;
   }
 
-  /** Stops the answer to a post of `user`. The text so far becomes the reply. */
+  /** Stops generating the answer to `user`'s post with the hash `post`. The text so far becomes the reply. */
   stopDraft(post: string, user: string) {
     this.#draftOf(post, user)?.end("stopped");
   }
@@ -80,7 +88,10 @@ export class Assistant extends AgentObject<Env> {
     }
   }
 
-  /** Lets the model write the draft, with the attached pictures if it accepts them. Resolves with the item that it proposes. */
+  /**
+   * Has the model write into `draft`, passing it the attached pictures if it accepts them. Resolves with the item that
+   * it proposes to order, if any.
+   */
   async #write(endpoint: Endpoint, model: Model, turns: Turn[], draft: Draft) {
     const ask = async (pictures: Pictures, maxRetries?: number) => {
       const item = await generate(model, toMessages(turns, pictures), draft, maxRetries);
@@ -99,7 +110,10 @@ export class Assistant extends AgentObject<Env> {
     });
   }
 
-  /** Rethrows a temporary error, so that the message is retried. The user's later posts wait meanwhile, so this is bounded. */
+  /**
+   * Handles a model error by returning an apology, or by rethrowing a temporary error so that the message is retried.
+   * Retries are bounded, because they hold up the user's later posts.
+   */
   async #apologiseOrRetry(endpoint: Endpoint, message: Message, error: unknown) {
     const [receivedAt = 0] = await endpoint.receivedAt(message.address, [message.hash]);
     const { later } = await readAround(endpoint, message);

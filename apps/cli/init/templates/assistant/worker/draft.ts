@@ -1,9 +1,14 @@
-// An answer that the model is still writing. A draft exists only in memory, and nobody signs it.
+// An answer that the model is still writing. A draft exists only in memory and is never signed.
 
-/** A post holds at most 32 KiB, so there is no point in paying for more text than this. */
+/**
+ * The length at which a draft is cut off. A post holds at most 32 KiB, so there is no point in paying for more text.
+ */
 const LENGTH_MAX = 32_768;
 
-/** Why a draft has ended: it is complete, the user pressed Stop or wrote again, or it was cut off by a limit or a filter. */
+/**
+ * Why a draft has ended: it is complete, the user pressed Stop or wrote again, or it was cut off by a limit or a
+ * filter.
+ */
 type Ending = "complete" | "stopped" | "superseded" | "cut-off";
 
 export class Draft {
@@ -12,7 +17,7 @@ export class Draft {
   readonly #controller = new AbortController();
   #text = "";
   #ending: Ending | undefined;
-  /** Resolves at the next change, and is then replaced. */
+  /** Resolves the next time the draft changes, and is then replaced with a new promise. */
   #change = Promise.withResolvers<void>();
 
   constructor(user: string) {
@@ -23,7 +28,7 @@ export class Draft {
     return this.#text;
   }
 
-  /** `undefined` while the model is writing. */
+  /** Why the draft ended, or `undefined` while the model is still writing. */
   get ending() {
     return this.#ending;
   }
@@ -40,7 +45,7 @@ export class Draft {
     if (this.#text.length > LENGTH_MAX) this.end("cut-off");
   }
 
-  /** Only the first call has an effect. */
+  /** Ends the draft for the given reason and aborts its `signal`. Only the first call has an effect. */
   end(ending: Ending) {
     this.#ending ??= ending;
     this.#controller.abort();

@@ -19,10 +19,16 @@ const INSTRUCTIONS = `You are a helpful assistant in a chat app. Answer briefly.
 If the user wants to order something, call propose_order. The app then asks the user to confirm with a button.
 You cannot place orders yourself, so never say that you have.`;
 
-/** One line without hidden characters. If an item is disguised in another way, the chat shows a warning instead of the card. */
+/**
+ * Returns whether the text is a single line without hidden characters. If an item is disguised in some other way, the
+ * chat shows a warning instead of the proposal card.
+ */
 const isPlainLine = (text: string) => !/[\r\n]/.test(text) && markHidden(text) === text;
 
-/** No tool has an `execute` function, so a call is only a suggestion, which worker/assistant.ts turns into a card. */
+/**
+ * The tools offered to the model. None has an `execute` function, so a call is only a suggestion, which
+ * worker/assistant.ts turns into a proposal card.
+ */
 const TOOLS = {
   propose_order: tool({
     description: "Asks the user to confirm an order. Nothing is ordered until the user does.",
@@ -32,10 +38,10 @@ const TOOLS = {
 
 export type Model = ReturnType<typeof wrapLanguageModel>;
 
-/** The most characters that the tool calls of one answer can have. */
+/** The maximum total length of the tool call arguments in one answer, in characters. */
 const TOOL_INPUT_MAX = 10_000;
 
-/** Returns `undefined` unless MODEL_URL is a URL and MODEL_NAME is set. */
+/** Returns the configured language model, or `undefined` unless MODEL_URL is an HTTP(S) URL and MODEL_NAME is set. */
 export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): Model | undefined {
   if (!MODEL_URL || !/^https?:\/\//.test(MODEL_URL) || !MODEL_NAME) return undefined;
   return createOpenAICompatible({ name: "model", baseURL: MODEL_URL, apiKey: MODEL_API_KEY })(MODEL_NAME);
@@ -64,8 +70,9 @@ export async function generate(model: Model, messages: ModelMessage[], draft: Dr
 }
 
 /**
- * Passes the text to `draft`, and keeps all deltas away from `streamText`. That function holds on to about 1 KB for each
- * until the answer ends, so a few dozen long answers would exceed the 128 MB of a Durable Object.
+ * Returns middleware that appends the model's text to `draft` and hides all deltas from `streamText`. That function
+ * retains about 1 KB per delta until the answer ends, so a few dozen long answers would exceed a Durable Object's 128
+ * MB of memory.
  */
 function streamInto(draft: Draft): LanguageModelMiddleware {
   return {
@@ -87,19 +94,28 @@ function streamInto(draft: Draft): LanguageModelMiddleware {
   };
 }
 
-/** Whether the same request may succeed later: the provider is overloaded or unreachable, or the connection broke. */
+/**
+ * Returns whether retrying the request may succeed, because the provider was overloaded or unreachable, or the
+ * connection dropped.
+ */
 export function isTemporary(error: unknown): boolean {
   if (APICallError.isInstance(error)) return error.isRetryable || error.statusCode === 200;
   return !AISDKError.isInstance(error) || Object(error).isRetryable === true;
 }
 
-/** Whether the provider refuses this request for good, for example because of its content, its length or a wrong key. */
+/**
+ * Returns whether the provider has permanently rejected the request, for example because of its content, its length or
+ * a wrong API key.
+ */
 export function isRejection(error: unknown): boolean {
   const { statusCode = 0, isRetryable } = Object(error);
   return statusCode >= 400 && statusCode < 500 && !isRetryable;
 }
 
-/** No API says whether a model accepts pictures, so we find out by sending one. llama.cpp refuses with status 500. */
+/**
+ * Returns whether the error might mean that the model does not accept pictures. No API reports this up front, so we
+ * find out by sending one. llama.cpp rejects pictures with status 500.
+ */
 export function mayRefusePictures(error: unknown): boolean {
   return APICallError.isInstance(error) && (isRejection(error) || error.statusCode === 500);
 }

@@ -4,7 +4,7 @@ declare namespace Cloudflare {
     /** The base URL of an OpenAI-compatible API, which usually ends in `/v1`. */
     MODEL_URL?: string;
     MODEL_NAME?: string;
-    /** A secret. A local model needs none. */
+    /** The provider's API key, which is a secret. A local model does not need one. */
     MODEL_API_KEY?: string;
   }
 }

@@ -1,16 +1,19 @@
-// Downloads attached pictures for the model, within the memory of a Durable Object.
+// Downloads attached pictures for the model, staying within a Durable Object's memory limit.
 
 import type { Endpoint, FilePart } from "@conclave/client";
 
 const TYPES = ["image/png", "image/jpeg", "image/webp", "image/gif"];
 
-/** How many pictures one prompt includes. */
+/** The maximum number of pictures in one prompt. */
 const COUNT_MAX = 4;
 
-/** A request holds several encoded copies of each picture, and all users share the object's 128 MB. */
+/**
+ * The memory budget for pictures, per answer and across concurrent answers. It is small because a request holds several
+ * encoded copies of each picture, and all users share the Durable Object's 128 MB.
+ */
 const BYTES_MAX = { perAnswer: 5_000_000, inTotal: 8_000_000 };
 
-/** The contents of the pictures that the model gets. */
+/** The downloaded bytes of each picture to send to the model. */
 export type Pictures = ReadonlyMap<FilePart, Uint8Array>;
 
 export const isPicture = (file: FilePart) => TYPES.includes(file.type);
@@ -20,14 +23,17 @@ const sizeOf = (files: FilePart[]) => files.reduce((sum, { size }) => sum + size
 export class PictureLoader {
   readonly #onError: (error: unknown) => void;
   #bytesInUse = 0;
-  /** Wakes the answers that wait for memory. */
+  /** Callbacks that wake the answers waiting for memory to be released. */
   readonly #waiting = new Set<() => void>();
 
   constructor(onError: (error: unknown) => void) {
     this.#onError = onError;
   }
 
-  /** Calls `use` with the newest pictures among `files` that fit into one prompt. Waits while other answers use the memory. */
+  /**
+   * Downloads the newest pictures among `files` that fit into one prompt, and calls `use` with them. Waits first if
+   * other answers have used up the memory budget.
+   */
   async load<T>(endpoint: Endpoint, files: FilePart[], signal: AbortSignal, use: (pictures: Pictures) => Promise<T>) {
     const chosen: FilePart[] = [];
     for (const file of files.filter(isPicture).toReversed())

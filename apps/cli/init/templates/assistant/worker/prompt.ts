@@ -14,40 +14,46 @@ import { proposedItem, readChoice } from "./orders.ts";
 import type { Pictures } from "./pictures.ts";
 
 /**
- * How much history the model reads, in addition to the message that it answers. 10,000 characters of English fit into a
- * context of 4,096 tokens. A long post is shortened, so that it does not push all others out.
+ * The limits on how much history the model reads in addition to the message that it is answering. 10,000 characters of
+ * English fit into a 4,096-token context. Long posts are truncated so that they do not crowd out the rest.
  */
 const HISTORY_MAX = { posts: 30, characters: 10_000, charactersPerPost: 4_000 };
 
-/** The reply to a prompt that the provider has refused. */
+/** The reply sent when the provider rejects a prompt. */
 export const REJECTED = 'Sorry, the model did not accept that request. Please rephrase it, or press "New chat".';
 
-/** The posts that the agent has answered together, and its reply. The last turn has no reply yet. */
+/** One exchange: the posts that the agent answered together, and its reply. The last turn has no reply yet. */
 export interface Turn {
   text: string;
   files: FilePart[];
-  /** `item` is set if the reply is a proposal. */
+  /** The agent's reply. `item` is set if the reply proposes an order. */
   reply?: { text: string; item: string | undefined };
 }
 
-/** Whether this is the post that the page's "New chat" button sends. */
+/** Returns whether this is the post that the page's "New chat" button sends. */
 export const isNewChat = ({ content }: Post) => contentText(content) === "New chat";
 
-/** Reads the most recent posts: all those `before` the message, and those that its author has written `later`. */
+/**
+ * Reads the most recent posts and splits them around `message`. `before` contains the earlier posts by any author, and
+ * `later` the subsequent posts by the same author.
+ */
 export async function readAround(endpoint: Endpoint, message: Message): Promise<{ before: Post[]; later: Post[] }> {
   const { entries } = await endpoint.history(message.address, { last: HISTORY_MAX.posts });
   const index = entries.findIndex(({ hash }) => hash === message.hash);
-  // The index is -1 if the message is older than all of them.
+  // The index is -1 if the message is older than all the posts read.
   const later = entries.slice(index + 1).filter(({ author }) => author === message.author);
   return { before: entries.slice(0, Math.max(index, 0)), later };
 }
 
-/** Whether the answer to this later post will cover its author's earlier ones too. A card's Yes or No does not. */
+/**
+ * Returns whether the answer to this later post will also cover its author's earlier posts. That is true of every post
+ * except a Yes or No on a proposal card.
+ */
 export const supersedes = (later: Post) => !readChoice(later);
 
 /**
- * Returns the conversation up to `message`. The model must not read later posts, because the reply's signed context says
- * that the agent had seen only this far.
+ * Returns the conversation up to `message` as a list of turns. The model must not see later posts, because the reply's
+ * signed context states that the agent had only read this far.
  */
 export async function readTurns(endpoint: Endpoint, before: Post[], message: Message): Promise<Turn[]> {
   const turns: Turn[] = [];
@@ -55,11 +61,11 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
   for (const post of before.slice(before.findLastIndex(isNewChat) + 1)) {
     if (post.author === endpoint.address) continue;
     posts.push(post);
-    // Unlike the history, this also finds a reply that is not certified yet.
+    // Unlike the history, `findSent` also finds replies that are not yet certified.
     const sent = await endpoint.findSent(message.address, post.hash);
     if (!sent) continue;
     const reply = { text: shorten(readContent(sent.content).text), item: proposedItem(sent) };
-    // A refused post would get every later prompt refused too.
+    // Leave out turns that the provider rejected, or it would reject every later prompt too.
     if (reply.text !== REJECTED) turns.push({ ...turnOf(posts, message), reply });
     posts = [];
   }
@@ -88,7 +94,7 @@ function newestThatFit(turns: Turn[]): Turn[] {
   return turns.slice(lastLeftOut + 1);
 }
 
-/** Returns messages whose roles alternate, which some models require. */
+/** Converts turns into model messages with alternating roles, which some models require. */
 export function toMessages(turns: Turn[], pictures: Pictures): ModelMessage[] {
   return turns.flatMap((turn, index) => [userMessage(turn, pictures), ...replyMessages(turn, index)]);
 }
@@ -102,7 +108,10 @@ function userMessage({ text, files }: Turn, pictures: Pictures): ModelMessage {
   return { role: "user", content: [{ type: "text", text: text + note }, ...images] };
 }
 
-/** A proposal is shown to the model as the tool call that caused it. If it were text, the model would imitate that text. */
+/**
+ * Converts a turn's reply into model messages. A proposal is represented as the tool call that produced it, because the
+ * model would imitate a plain-text version instead of calling the tool.
+ */
 function replyMessages({ reply }: Turn, index: number): ModelMessage[] {
   if (!reply) return [];
   const text: ModelMessage = { role: "assistant", content: reply.text };

@@ -5,7 +5,7 @@ import { Devices } from "./Devices.tsx";
 import { NewConversation } from "./NewConversation.tsx";
 import { Page } from "./Page.tsx";
 
-/** The list and the open conversation. A narrow screen shows one of the two: see style.css. */
+/** The conversation list and the open conversation. Narrow screens show only one at a time: see style.css. */
 export function App({ user }: { user: string }) {
   const { address, select } = useSelectedConversation();
 
@@ -27,7 +27,10 @@ export function App({ user }: { user: string }) {
   );
 }
 
-/** Somebody who signs in on a second device expects the first one's conversations. This says why they are missing. */
+/**
+ * A note that explains why the conversations on the user's other devices are missing here, since users expect to see
+ * them.
+ */
 function OtherDevices() {
   const { devices = [] } = useDevices();
   if (!devices.some(({ isCurrent, state }) => !isCurrent && state !== "retired")) return null;

@@ -1,7 +1,7 @@
 import { Chat, useSelectedConversation } from "@conclave/client/react";
 import { describeData, renderData } from "./cards.tsx";
 
-/** The open conversation. */
+/** The currently open conversation. */
 export function Conversation() {
   const { address, select } = useSelectedConversation();
   return (

@@ -2,10 +2,10 @@ import { useConnection, useDevices } from "@conclave/client/react";
 import { Notifications } from "./Notifications.tsx";
 import { Action, messageOf, SafetyNumber, Time } from "./parts.tsx";
 
-/** Each browser in which the user has signed in is a device, with a key of its own. */
+/** Lists the user's devices. Each browser in which the user has signed in is a separate device with its own key. */
 export function Devices() {
   const { devices = [], error, retire } = useDevices();
-  // The page says why such a device can ask the backend nothing.
+  // A retired or failed device cannot query the backend, and `Page` already explains why.
   const canAsk = !["retired", "failed"].includes(useConnection().status);
 
   return (

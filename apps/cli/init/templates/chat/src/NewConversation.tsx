@@ -3,7 +3,10 @@ import { useEndpoint, useSelectedConversation } from "@conclave/client/react";
 import { useState } from "react";
 import { Action, useAction } from "./parts.tsx";
 
-/** Begins a conversation with the app's agent or with another person. If these two devices have one already, it opens that. */
+/**
+ * A form that starts a conversation with the app's agent or another person. If the two devices already have a
+ * conversation, it opens that one.
+ */
 export function NewConversation() {
   const { selectWith } = useSelectedConversation();
   const isOpen = useEndpoint() !== undefined;
@@ -15,7 +18,8 @@ export function NewConversation() {
     await selectWith([await response.json()]);
   }
 
-  // With the stand-in login, a user's id is the email address. With your own, look the id up here. List more users for a group.
+  // With the stand-in login, a user's id is their email address. With your own login, look up the id here. List more
+  // users to start a group.
   const writeToPerson = useAction(async () => {
     await selectWith([`user:${email.toLowerCase()}`]).catch((error) => {
       const hasNoDevice = error instanceof ConclaveError && error.code === "unknown-agent";

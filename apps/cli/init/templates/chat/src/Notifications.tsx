@@ -2,9 +2,12 @@ import { useNotifications } from "@conclave/client/react";
 import { Action, messageOf } from "./parts.tsx";
 import serviceWorker from "./service_worker.ts?worker&url";
 
-/** Lets this device notify while no tab is open. On iOS, only an app on the Home Screen can. */
+/**
+ * A button that toggles push notifications, which arrive even when no tab is open. On iOS, they require the app to be
+ * on the Home Screen.
+ */
 export function Notifications() {
-  // Without `invitations`, the first post of a stranger would cause no notification.
+  // Without `invitations`, a stranger's first post would not trigger a notification.
   const { status, error, enable, disable } = useNotifications(serviceWorker, { invitations: true });
 
   if (status === "unavailable") return null;

@@ -3,12 +3,15 @@ import { useConnection, useEndpoint } from "@conclave/client/react";
 import type { ReactNode, SubmitEvent } from "react";
 import { Action, messageOf } from "./parts.tsx";
 
-/** With these errors, this browser's device does not open again. Only its user may delete it: it may have the only copy of a message. */
+/**
+ * Returns whether the error means that this browser's device can never be opened again. Only the user may decide to
+ * delete the device, because it may hold the only copy of a message.
+ */
 const isBeyondRepair = (error: unknown) =>
   error instanceof ConclaveError &&
   ["key-used-elsewhere", "agent-lost", "corrupt", "registry-untrusted"].includes(error.code);
 
-/** The frame around the app: who is signed in, and what is wrong with the connection. */
+/** The frame around the app, which shows the signed-in user and any connection problem. */
 export function Page({ user, children }: { user: string; children: ReactNode }) {
   const { status, error, retry, reset } = useConnection();
   const endpoint = useEndpoint();
@@ -16,7 +19,10 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
   const askAndReset = () =>
     confirm("Delete all conversations on this device for good? Export those that you need first.") && reset();
 
-  /** The next person at this browser must not get this user's notifications. */
+  /**
+   * Disables push before signing out, so that the next person to use this browser does not get this user's
+   * notifications.
+   */
   async function signOut(event: SubmitEvent<HTMLFormElement>) {
     if (!endpoint?.state.push) return;
     const form = event.currentTarget;

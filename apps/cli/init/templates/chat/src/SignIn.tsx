@@ -1,6 +1,6 @@
 const description = document.querySelector<HTMLMetaElement>("meta[name=description]")?.content;
 
-/** The form of the stand-in login in worker/login.ts. */
+/** The sign-in form for the stand-in login in worker/login.ts. */
 export function SignIn() {
   return (
     <main className="sign-in">

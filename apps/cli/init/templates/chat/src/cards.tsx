@@ -1,4 +1,4 @@
-// Draws the assistant's proposals, which worker/orders.ts sends as data.
+// Renders the assistant's order proposals, which worker/orders.ts sends as data parts.
 
 import { readContent } from "@conclave/client";
 import type { Row } from "@conclave/client/app";
@@ -13,10 +13,13 @@ import { useEffect, useState } from "react";
 
 export const ASSISTANT = "agent:assistant";
 
-/** How long a proposal can be answered, as in worker/orders.ts. */
+/** How long a proposal stays open for an answer. Must match worker/orders.ts. */
 const OPEN_MS = 86_400_000;
 
-/** Anybody can send any data. So this accepts only the assistant's, and only if the card shows every field. */
+/**
+ * Parses an order proposal, or returns `undefined`. Anyone can send arbitrary data, so this accepts only data from the
+ * assistant, and only if the card would display every field.
+ */
 function readProposal(data: unknown, from: string) {
   if (from !== ASSISTANT) return undefined;
   const { order: item, for: user, ...others } = Object(data);
@@ -59,7 +62,10 @@ function Proposal({ item, user, row, replies, canReply, reply }: { item: string;
   );
 }
 
-/** A proposal is open until the assistant makes another one to the same user, or a day has passed. */
+/**
+ * Returns the state of a proposal. It stays open for a day, or until the assistant makes another proposal to the same
+ * user.
+ */
 function useProposalState(proposal: Row, user: string) {
   const { rows, isLoading } = useConversation(useSelectedConversation().address);
   const hasExpired = useHasPassed((proposal.at ?? 0) + OPEN_MS);
@@ -73,13 +79,13 @@ function isProposalFor(row: Row, user: string) {
   return readContent(row.content).data.some((data) => readProposal(data, row.from)?.user === user);
 }
 
-/** Whether `time` has passed by the backend's clock. The component renders again when it does. */
+/** Returns whether `time` has passed on the backend's clock, and re-renders the component when it does. */
 function useHasPassed(time: number) {
   const endpoint = useEndpoint();
   const [hasElapsed, setHasElapsed] = useState(false);
   useEffect(() => {
     if (!endpoint) return;
-    // Estimate: the agent checks the time itself.
+    // Estimate: this only updates the card, and the agent enforces the deadline itself.
     const timer = setTimeout(() => setHasElapsed(true), Math.max(time - endpoint.now(), 0));
     return () => clearTimeout(timer);
   }, [endpoint, time]);

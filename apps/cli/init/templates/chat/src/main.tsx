@@ -6,8 +6,8 @@ import { SignIn } from "./SignIn.tsx";
 
 const login: { user: string } | null = await (await fetch("/api/me")).json();
 
-// The provider needs no name and no token: the Worker reads the login's cookie, and this browser becomes a device of that user.
-// With `user`, this page never opens the device of somebody who has signed in on another tab.
+// The provider needs no name or token: the Worker reads the login cookie, and this browser becomes one of that user's
+// devices. Passing `user` stops this page from opening the device of someone else who has signed in from another tab.
 createRoot(document.getElementById("root")!).render(
   <StrictMode>
     {login === null ? (

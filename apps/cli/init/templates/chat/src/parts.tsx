@@ -1,10 +1,13 @@
-// Small parts that all components use.
+// Small components and helpers shared across the app.
 
 import { type AgentAddress, ConclaveError } from "@conclave/client";
 import { CHAT_WORDS, useEndpoint } from "@conclave/client/react";
 import { type ComponentProps, useEffect, useState } from "react";
 
-/** An error in a user's words. The message of an outage, such as the wait for a restore, is written for the operator. */
+/**
+ * Returns a user-facing message for an error. Outage messages, such as the one about waiting for a restore, are
+ * replaced because they are written for the operator.
+ */
 export function messageOf(error: unknown, advice = "Try again later."): string {
   if (error instanceof ConclaveError && ["network-unavailable", "unavailable"].includes(error.code))
     return `The service is unavailable for now. ${advice}`;
@@ -12,7 +15,10 @@ export function messageOf(error: unknown, advice = "Try again later."): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Runs `run` once at a time. `problem` shows its last error. */
+/**
+ * Wraps `run` in a `start` function that ignores calls while a run is in progress. `problem` is an element that shows
+ * the last run's error.
+ */
 export function useAction(run: () => unknown) {
   const [state, setState] = useState<"idle" | "running" | { error: string }>("idle");
   async function start() {
@@ -29,7 +35,7 @@ export function useAction(run: () => unknown) {
   return { start, isRunning: state === "running", problem };
 }
 
-/** A button for something that takes time and can fail. */
+/** A button that runs an asynchronous action and shows the error if it fails. */
 export function Action({ run, ...rest }: { run: () => unknown } & ComponentProps<"button">) {
   const { start, isRunning, problem } = useAction(run);
   return (
@@ -40,7 +46,10 @@ export function Action({ run, ...rest }: { run: () => unknown } & ComponentProps
   );
 }
 
-/** Two devices show the same number for each other, unless one of them has an impostor's key. */
+/**
+ * Shows the safety number for `device`. Both devices show the same number, unless one of them has been given an
+ * impostor's key.
+ */
 export function SafetyNumber({ device }: { device: AgentAddress }) {
   const endpoint = useEndpoint();
   const [number, setNumber] = useState("…");

@@ -1,4 +1,4 @@
-// Runs the real Worker with empty storage. An endpoint in memory plays the person.
+// Runs the real Worker with empty storage. An in-memory endpoint acts as the user.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

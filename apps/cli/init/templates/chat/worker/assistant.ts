@@ -8,7 +8,9 @@ import { Orders, readChoice } from "./orders.ts";
 export class Assistant extends AgentObject<Env> {
   readonly #orders = new Orders(this.ctx.storage.kv);
 
-  /** Receives each post once it is certified, and returns the reply. For a language model, see `--template assistant`. */
+  /**
+   * Receives each post once it is certified, and returns the reply. For a language model, see `--template assistant`.
+   */
   protected onMessage(message: Message, { from }: MessageContext) {
     const choice = readChoice(message);
     if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, message, choice));
@@ -16,7 +18,7 @@ export class Assistant extends AgentObject<Env> {
     const text = contentText(message.content);
     const item = /^order (.{1,100})$/i.exec(text)?.[1];
     if (item) return this.#orders.propose(from, item, message);
-    // A typed yes names no proposal.
+    // A typed "yes" or "no" does not identify a proposal, so it cannot answer one.
     if (/^(yes|no)\b/i.test(text)) return "That changes nothing. To answer a question, press a button on its card.";
 
     const words = text.match(/\S+/g)?.length ?? 0;

@@ -1,4 +1,4 @@
-// The routes through which the page reaches the assistant. Only a signed-in user gets here.
+// The HTTP routes that the page uses to reach the assistant. Only signed-in users get this far.
 
 export async function routeAssistant(request: Request, env: Env, _user: string): Promise<Response> {
   const assistant = env.Assistant.getByName("assistant");

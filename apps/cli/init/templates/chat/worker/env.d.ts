@@ -1,5 +1,5 @@
 declare namespace Cloudflare {
-  /** What the app's own code uses from wrangler.jsonc and .dev.vars. */
+  /** The bindings and variables from wrangler.jsonc and .dev.vars that the app's own code uses. */
   interface Env {
     Assistant: DurableObjectNamespace<import("./assistant.ts").Assistant>;
     CONCLAVE_OPERATOR_TOKEN?: string;

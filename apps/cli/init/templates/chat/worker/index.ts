@@ -10,7 +10,7 @@ export { Assistant } from "./assistant.ts";
 
 export default {
   async fetch(request, env, ctx) {
-    // For `npx conclave operate`, which checks the assistant and erases a user from it.
+    // Lets `npx conclave operate` check the assistant's health and erase a user's data from it.
     const authenticateOperator = agentWithSecret("assistant", env.CONCLAVE_OPERATOR_TOKEN);
     return (
       (await routeConclave(request, env, ctx, { authenticate })) ??
@@ -22,7 +22,8 @@ export default {
 
 async function routeApp(request: Request, env: Env): Promise<Response> {
   const { origin, pathname } = new URL(request.url);
-  // Another site can make a browser send a form here, with the user's cookie.
+  // Reject cross-origin requests, because another site can make the browser submit a form here with the user's cookie
+  // (CSRF).
   if ((request.headers.get("origin") ?? origin) !== origin) return new Response(null, { status: 403 });
 
   if (pathname.startsWith("/api/assistant")) {

@@ -1,10 +1,11 @@
-// A STAND-IN for your login: it believes any address that a visitor types. Replace this file before you deploy.
+// A STAND-IN for your login: it trusts any email address that a visitor types. Replace this file before you deploy.
 //
-// Conclave needs only `authenticate`. Return an id that is unique, and that a user cannot choose.
+// Conclave only needs `authenticate`. Return a user id that is unique and that users cannot choose themselves.
 
 import { env } from "cloudflare:workers";
 
-// Only .dev.vars sets this variable, and no deploy uploads that file. Cloudflare refuses a Worker that throws here.
+// Only .dev.vars sets this variable, and that file is never deployed. Cloudflare rejects a Worker that throws on
+// startup, so this login cannot be deployed by accident.
 if (env.STAND_IN_LOGIN !== "local") {
   throw new Error(
     "The stand-in login lets anybody sign in as anybody. To deploy, replace worker/login.ts. " +
@@ -16,10 +17,13 @@ const COOKIE = "stand-in-user";
 const LOCAL_HOSTS = ["localhost", "127.0.0.1", "[::1]"];
 const EMAIL = /^[\w.+-]{1,64}@[\w.-]{1,128}$/;
 
-/** A second lock, in case the variable reaches a server after all. */
+/**
+ * Returns whether the request is addressed to localhost. This is a second safeguard, in case STAND_IN_LOGIN is ever set
+ * on a server.
+ */
 const isLocal = (request: Request) => LOCAL_HOSTS.includes(new URL(request.url).hostname);
 
-/** Says who sent a request. */
+/** Returns the user who sent the request, or `null` if nobody is signed in. */
 export async function authenticate(request: Request): Promise<{ user: string } | null> {
   const cookie = request.headers
     .get("cookie")
@@ -29,7 +33,10 @@ export async function authenticate(request: Request): Promise<{ user: string } |
   return isLocal(request) && EMAIL.test(user) ? { user } : null;
 }
 
-/** Answers the page's requests about the login. Returns null for all others. */
+/**
+ * Handles the login routes: `/api/me`, `/api/login` and `/api/logout`. Returns `null` for any other route, but responds
+ * with 403 to every request that is not addressed to localhost.
+ */
 export async function routeLogin(request: Request): Promise<Response | null> {
   if (!isLocal(request)) return new Response("The stand-in login works only on localhost.", { status: 403 });
   switch (`${request.method} ${new URL(request.url).pathname}`) {

@@ -1,10 +1,10 @@
-// Asks a user to approve an order, and places it once, on that user's certified "Yes".
-// src/cards.tsx draws the proposal. Replace the order with whatever your agent should do.
+// Asks a user to approve an order, and places it exactly once when that user's "Yes" is certified. src/cards.tsx
+// renders the proposal. Replace the order with whatever your agent should do.
 
 import { contentText, type Endpoint, type Message, type Post, readContent } from "@conclave/client";
 import { judgePost, type Reply } from "@conclave/client/app";
 
-/** How long a proposal can be answered. src/cards.tsx removes the buttons after the same time. */
+/** How long a proposal stays open for an answer. src/cards.tsx removes the buttons after the same period. */
 const OPEN_MS = 86_400_000;
 
 const ORDERED = "I have ordered it, and kept the proof that you said yes.";
@@ -18,26 +18,34 @@ interface Question {
   expiresAt: number;
 }
 
-/** A press of a card's button. */
+/** A press of the Yes or No button on a proposal card. */
 interface Choice {
   /** The hash of the proposal. */
   replyTo: string;
   isYes: boolean;
 }
 
-/** Recognises the post that a card's button sends. A typed "Yes" replies to no post, so it is not a choice. */
+/**
+ * Parses the post sent by a proposal card's button, and returns `undefined` for any other post. A typed "Yes" does not
+ * count, because it has no `replyTo`.
+ */
 export function readChoice({ content }: Post): Choice | undefined {
   const text = contentText(content);
   const replyTo = readContent(content).context?.replyTo;
   return replyTo && (text === "Yes" || text === "No") ? { replyTo, isYes: text === "Yes" } : undefined;
 }
 
-/** Returns the item of one of the agent's own posts, if that post is a proposal. */
+/**
+ * Returns the item that one of the agent's own posts proposes to order, or `undefined` if the post is not a proposal.
+ */
 export function proposedItem({ content }: Pick<Post, "content">): string | undefined {
   return Object(readContent(content).data[0]).order;
 }
 
-/** The user is escaped, so that one user's prefix never matches another user's keys. */
+/**
+ * Returns the storage key for a user's question or order. The user id is escaped, so that one user's prefix never
+ * matches another user's keys.
+ */
 const keyOf = (kind: "question" | "order", user: string, id = "") => `${kind}:${encodeURIComponent(user)}:${id}`;
 
 export class Orders {
@@ -47,7 +55,10 @@ export class Orders {
     this.#kv = kv;
   }
 
-  /** Returns the proposal, as the reply to `request`. It replaces the user's previous one in that conversation. */
+  /**
+   * Records a proposal to order `item`, and returns it as the reply to `request`. It replaces the user's previous
+   * proposal in that conversation.
+   */
   propose(user: string, item: string, request: Message): Reply {
     const question: Question = { request: request.hash, expiresAt: Date.now() + OPEN_MS };
     this.#kv.put(keyOf("question", user, request.address), question);
@@ -57,23 +68,23 @@ export class Orders {
     ];
   }
 
-  /** Places or declines the order, if `answer` replies to the open proposal of its author. Returns the reply. */
+  /** Places or declines the order if `answer` replies to its author's open proposal. Returns the text to reply with. */
   async decide(endpoint: Endpoint, answer: Message, { replyTo, isYes }: Choice): Promise<string> {
     const { address, author } = answer;
-    // The user may have retired a stolen device a moment ago, so ask the Registry again.
+    // Bypass the cache and query the Registry, because the user may have just retired a stolen device.
     const { from, device } = await judgePost(endpoint, address, answer, { maxAgeMs: 0 });
     const orderKey = keyOf("order", from, answer.hash);
-    // After a crash, the same answer is delivered again.
+    // The same answer may be redelivered after a crash, and must not place a second order.
     if (this.#kv.get(orderKey)) return ORDERED;
 
     const questionKey = keyOf("question", from, address);
     const question = this.#kv.get<Question>(questionKey);
     if (device !== "ok" || !question || question.expiresAt < Date.now()) return NOT_OPEN;
-    // A reply of `onMessage` is stored under the hash of the post that it answers.
+    // A reply returned by `onMessage` is stored under the hash of the post that it answers.
     const sent = await endpoint.findSent(address, question.request);
     if (!sent?.isCertified) return NOT_OPEN;
     const proposal = await endpoint.proof(address, sent.postId, { author: endpoint.address });
-    // The item comes from the signed post, because a handler that runs again after a crash can reply differently.
+    // Take the item from the signed post, because a handler that is rerun after a crash may produce a different reply.
     const item = proposedItem(proposal);
     if (proposal.hash !== replyTo || item === undefined) return NOT_OPEN;
     if (!isYes) {
@@ -82,7 +93,7 @@ export class Orders {
     }
 
     const yes = await endpoint.proof(address, answer.postId, { author });
-    // This is the action. With no `await` between them, both writes are stored or neither is.
+    // Place the order. There is no `await` between these two writes, so they are committed atomically.
     this.#kv.put(orderKey, { user: from, item, proofs: [proposal.file, yes.file] });
     this.#kv.delete(questionKey);
     return ORDERED;

@@ -1,4 +1,4 @@
-// A chat between two agents. The address names them: /?name=alice&to=bob
+// A chat between two agents, whose names come from the URL: /?name=alice&to=bob
 
 import { Endpoint, textBlocks } from "@conclave/client";
 import { conversation } from "@conclave/client/app";
@@ -8,7 +8,8 @@ import { SeenRows } from "./seen.js";
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const element = (id) => document.getElementById(id);
 
-// Anybody can send a link, and a name is registered for good. So only a name that was chosen on this page opens by itself.
+// Anyone can send a link, and registering a name is permanent, so a name opens automatically only if the user chose it
+// on this page.
 const choose = (chosen) => localStorage.setItem(`chosen:${chosen}`, "yes");
 const fields = element("start").elements;
 fields.name.value = name ?? fields.name.value;
@@ -19,11 +20,11 @@ element("other").onclick = () => choose(to);
 if (name && to && localStorage.getItem(`chosen:${name}`)) open().then(allowPosts, askAgain).catch(showProblem);
 else element("start").hidden = false;
 
-/** Opens the agent. The first time, this makes its key and registers its name. */
+/** Opens the agent. On first use, this generates its key and registers its name. */
 async function open() {
   const credential = localStorage.getItem("key") ?? undefined;
   try {
-    // With `onReadable`, the stored posts show while the store is still being checked.
+    // `onReadable` lets the page show the stored posts while the store is still being verified.
     return await Endpoint.open({ url: "/conclave", name, credential, onReadable: chat });
   } catch (error) {
     const key = error.code === "unauthenticated" && prompt("This deployment needs a key:");
@@ -52,7 +53,8 @@ function chat(endpoint) {
   element("other").textContent = `Open ${to}'s window`;
   element("other").href = `?${new URLSearchParams({ name: to, to: name })}`;
 
-  // The view's problems, such as a full storage, pass by themselves. Their alert goes with the next good snapshot.
+  // The view's errors, such as full storage, are transient, so their alert is cleared by the next snapshot without an
+  // error.
   let passing;
   const showPassing = (error) => {
     if (error) showProblem(error);
@@ -60,7 +62,7 @@ function chat(endpoint) {
     passing = error;
   };
 
-  // The view has the stored posts and the new ones, in every tab.
+  // The view provides both stored and newly arriving posts, and works in every tab.
   const talk = conversation(endpoint, `agent:${to}`);
   const seen = new SeenRows();
   const update = (snapshot) => {
@@ -68,14 +70,15 @@ function chat(endpoint) {
     showPassing(snapshot.error);
     seen.watch(snapshot.rows, element("posts").children, (rows) => {
       readOut("warning", warningOf(snapshot, seen.limit(snapshot.rows).length < snapshot.rows.length));
-      // `markRead` covers the older pages too, so it waits until their unread posts are loaded.
+      // `markRead` also covers older pages, so do not call it until their unread posts have been loaded.
       if (snapshot.unread > 0 && snapshot.gap !== "unread") talk.markRead(rows).catch(showPassing);
     });
   };
   talk.subscribe(update);
   document.onvisibilitychange = () => update(talk.get());
 
-  // A post says which rows its author had read when she began to type, so nobody can slip another in before a "yes".
+  // Each post records which rows its author had read when they started typing, so that nobody can slip in another post
+  // before a "yes".
   let shown = [];
   element("send").onbeforeinput = ({ target }) => {
     if (target.value === "") shown = seen.limit(talk.get().rows);
@@ -86,21 +89,23 @@ function chat(endpoint) {
     const field = element("text");
     const text = field.value;
     field.value = "";
-    // While the store is checked, no row looks unread. So she may have seen fewer than it seemed at her first key.
+    // Apply the limit again: no row looks unread while the store is being verified, so the user may have seen fewer
+    // rows than it appeared at the first keystroke.
     talk.send(text, { shown: seen.limit(shown) }).catch((error) => {
-      // Nothing was stored, so the text goes back.
+      // Nothing was stored, so put the text back in the field.
       field.value ||= text;
       showProblem(error);
     });
   };
-  // A post is final, and a touch screen has no Shift+Enter. So there Enter makes a new line. 229 is a key of an input method.
+  // Enter sends, except on touch screens, where it inserts a line break: they have no Shift+Enter, and a post cannot be
+  // taken back. Key code 229 means that an input method is handling the key.
   element("text").onkeydown = (event) => {
     const isNewLine = event.shiftKey || matchMedia("(pointer: coarse)").matches;
     if (event.key !== "Enter" || isNewLine || event.isComposing || event.keyCode === 229) return;
     event.preventDefault();
     element("submit").click();
   };
-  // The field keeps the focus, so a phone's keyboard stays open.
+  // Keep the focus in the text field, so that a phone's keyboard stays open.
   element("submit").onmousedown = (event) => event.preventDefault();
   element("older").onclick = () => talk.loadOlder().catch(showProblem);
   element("export").onclick = () => save(talk).catch(showProblem);
@@ -111,12 +116,12 @@ function show(snapshot) {
   const { rows, members, hasOlder, changedRows } = snapshot;
   element("posts").replaceChildren(...rows.map((row) => postItem(row, changedRows.includes(row.key), members)));
   element("older").hidden = !hasOlder;
-  // The browser lays out this hidden element too, so it gets only the start of a long text.
+  // The browser lays out this screen reader element even though it is hidden, so give it only the start of a long text.
   const [start, more] = textBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
   readOut("newest", more ? `${start}…` : start);
 }
 
-/** A screen reader would repeat a text that is set again. */
+/** Sets the text of a live region, unless it is unchanged, because a screen reader would announce it again. */
 function readOut(id, text) {
   if (element(id).textContent !== text) element(id).textContent = text;
 }

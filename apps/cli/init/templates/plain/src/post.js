@@ -1,8 +1,11 @@
-// Draws one row. An export shows a post's parts, the post that it answers, and its marks. So the page must too.
+// Renders one post. An export shows a post's parts, the post that it replies to, and its marks, so the page must show
+// them too.
 
 import { textBlocks } from "@conclave/client";
 
-/** What an author had seen is only that author's word, so no mark states it as a fact. */
+/**
+ * The text for each kind of mark. What an author had seen is only their own claim, so none of these states it as fact.
+ */
 const MARKS = {
   "other-posts": "The sender reports having seen other posts than those above, or more than a post can list.",
   missing: "The sender reports having seen a post that is not here.",
@@ -15,7 +18,7 @@ const MARKS = {
   disguise: "This has characters or parts that could mislead. Read it with care.",
 };
 
-/** Honest conversations get these marks every day, so they are not highlighted. */
+/** The marks that are shown as plain notes rather than highlighted, because they are common in honest conversations. */
 const NOTES = ["crossed", "overtaking", "reordered", "no-context"];
 
 function make(tag, className, ...children) {
@@ -24,12 +27,15 @@ function make(tag, className, ...children) {
   return made;
 }
 
-/** In one element, a hostile text would take seconds to lay out. */
+/** Splits text into block elements, because a malicious text could take seconds to lay out in a single element. */
 const blocksOf = (text) => textBlocks(text).map((block) => make("span", "block", block));
 const nameOf = (agent) => agent.replace("agent:", "");
 const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
 
-/** The direction decides the order of words and numbers, so it must be the one that an export has. */
+/**
+ * Renders one part of a post. Text direction affects the order of words and numbers, so it must match the direction
+ * used in an export.
+ */
 function part({ kind, text }) {
   const made = make("div", kind, ...blocksOf(text));
   made.setAttribute("dir", kind === "text" || kind === "quoted" ? "auto" : "ltr");
@@ -43,7 +49,10 @@ function quote(quotation) {
   return make("blockquote", "", make("small", "", title), part({ kind: "quoted", text }));
 }
 
-/** Every post needs its sender for a moment. So the style sheet hides this line until the post is 1.5 seconds old. */
+/**
+ * Renders the line that says who a post is waiting for. Every post briefly needs its sender to be online, so the style
+ * sheet hides this line until the post is 1.5 seconds old.
+ */
 function waitLine({ mine, author, receivedAt, at }, members) {
   const awaited = members.filter(({ isAwaited }) => isAwaited).map(({ agent }) => nameOf(agent));
   const others = awaited.length > 0 ? `Waiting for ${awaited.join(", ")}. ` : "";
@@ -53,10 +62,13 @@ function waitLine({ mine, author, receivedAt, at }, members) {
   return line;
 }
 
-/** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
+/**
+ * Renders a row as a list item. Until a post is certified, a dishonest author can still change it, so show it but never
+ * act on it.
+ */
 export function postItem(row, isChanged, members = []) {
   const { author, mine, receivedAt, at, status, entry } = row;
-  // `receivedAt` is the server's time. `at` is whatever date the sender gave.
+  // `receivedAt` is the server's timestamp, whereas `at` is whatever date the sender claimed.
   const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : ", by the sender's word"}`;
   const state = status === "certified" ? status : `${status}, not final`;
   return make(
@@ -73,12 +85,16 @@ export function postItem(row, isChanged, members = []) {
       "receipt",
       [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · "),
     ),
-    // After an absence, the newest posts show first and have no time yet. They may have been certified long ago.
+    // After the device has been offline, the newest posts appear first, without a `receivedAt`. They may have been
+    // certified long ago, so they get no waiting line.
     row.needsAuthor && (mine || receivedAt !== undefined) && waitLine(row, members),
   );
 }
 
-/** Why her next post would get a mark. This stands at the message field, because the row may be far above it. */
+/**
+ * Returns a warning that explains why the user's next post would get a mark, or that the recipient is not registered.
+ * It is shown next to the message field, because the row concerned may be far above.
+ */
 export function warningOf({ changedRows, gap, unregistered }, hasUnseen) {
   if (unregistered.length > 0) return `There is no ${unregistered[0]} yet. Check the name, or open its window first.`;
   if (changedRows.length > 0) return "Posts above have changed. Read them again. Your next post will be marked.";

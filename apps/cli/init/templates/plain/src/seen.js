@@ -1,4 +1,5 @@
-// A post says which rows had reached its author. A user can jump past a row, so an unread one counts only once it has been on the screen.
+// Tracks which rows the user has seen, because each post records which rows had reached its author. A user can skip
+// past a row, so an unread row counts only once it has been on screen.
 
 export class SeenRows {
   /** The hashes of the unread rows. */
@@ -7,7 +8,10 @@ export class SeenRows {
   #seen = new Set();
   #observer;
 
-  /** `items` are the elements of `rows`. Calls `onChange` with the rows that have just been seen, also if there are none. */
+  /**
+   * Starts observing `items`, the elements that display `rows`. Calls `onChange` with the rows that have just come into
+   * view, even if there are none.
+   */
   watch(rows, items, onChange) {
     this.#unread = new Set(rows.filter(({ isUnread }) => isUnread).map(({ hash }) => hash));
     this.#observer?.disconnect();
@@ -18,11 +22,14 @@ export class SeenRows {
       onChange(onScreen);
     });
     if (rows.length === 0) onChange([]);
-    // Nobody reads a hidden tab.
+    // Rows in a hidden tab do not count as seen.
     if (!document.hidden) for (const item of rowOf.keys()) this.#observer.observe(item);
   }
 
-  /** Returns the rows before the first unseen one, because a post that names a row stands for all rows above it. */
+  /**
+   * Returns the rows before the first unseen one, because a post that claims to have seen a row also claims all the
+   * rows above it.
+   */
   limit(rows) {
     const end = rows.findIndex(({ hash }) => this.#unread.has(hash) && !this.#seen.has(hash));
     return end === -1 ? rows : rows.slice(0, end);

@@ -4,8 +4,8 @@ import { routeConclave } from "conclave/worker";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 
-// A native gRPC client takes only a host and a port, so the RPCs and the files that they name are also served at the root.
-// `run_worker_first` in wrangler.jsonc lists the same paths.
+// Native gRPC clients accept only a host and port, not a path prefix, so the RPCs and the files that they refer to are
+// also served at the root. `run_worker_first` in wrangler.jsonc lists the same paths.
 const AT_ROOT = /^\/((xmtp|conclave|grpc)\.|files\/)/;
 
 export default {
