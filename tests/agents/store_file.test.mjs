@@ -105,7 +105,7 @@ describe("an invented next release", () => {
     assert.deepEqual(await texts(endpoint, "agent:bob").finally(endpoint.close), ["one", "two", "three", "four"]);
     assert.equal(await Next.inspect({ store }), "reopen");
     assert.equal(await Endpoint.inspect({ store }), "newer-schema");
-    await assert.rejects(Next.restore({ store }), { code: "not-found" });
+    await assert.rejects(Next.rollBackMigration({ store }), { code: "not-found" });
     await Next.reset({ store });
     assert.equal(await Next.inspect({ store }), "create");
     assert.deepEqual(
@@ -125,7 +125,7 @@ describe("an invented next release", () => {
       openOffline(store, Next),
       (error) => error.code === "migration-failed" && error.cause.code === "corrupt",
     );
-    await Next.restore({ store });
+    await Next.rollBackMigration({ store });
     assert.equal(await Next.inspect({ store }), "migrate");
   });
 });

@@ -111,7 +111,7 @@ describe("in a file", () => {
     kill(store, 5);
     assert.equal(count(store, "transport_cursors"), content.stores.transport_cursors.length - 64);
     assert.deepEqual([await Endpoint.inspect({ store }), await Next.inspect({ store })], ["newer-schema", "migrate"]);
-    await Next.restore({ store });
+    await Next.rollBackMigration({ store });
     assert.equal(count(store, "transport_cursors"), content.stores.transport_cursors.length);
     assert.equal(await Endpoint.inspect({ store }), "reopen");
 

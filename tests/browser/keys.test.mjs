@@ -89,7 +89,7 @@ describe("the keys of agents", () => {
     await alice.close();
     const demo = await AgentWindow.open(alice.context(), suite.deployment.url, "lied-a");
     await demo.join(address);
-    await demo.page.locator(".conclave-notice").filter({ hasText: "lied-b has shown another key" }).waitFor();
+    await demo.page.locator(".conclave-notice").filter({ hasText: "The key that identifies lied-b has changed" }).waitFor();
   });
 
   test("the wrapping key cannot be exported, and a copy of the rows alone does not open", async () => {
@@ -160,7 +160,7 @@ describe("the keys of agents", () => {
         for (let row = 0; row < 600; row += 1) table("local").put(bytes(`line\n${row}`), ["extra", row]);
       }),
     );
-    const file = await call(again, "moveFile", store, "another caf\u00e9 passphrase");
+    const file = await call(again, "recreateTransferFile", store, "another caf\u00e9 passphrase");
 
     const there = await emptyProfile();
     await there.evaluate(() => {
@@ -190,7 +190,7 @@ describe("the keys of agents", () => {
     const [page] = await tabs(1, "refused", store);
     assert.equal(await call(page, "move", "short"), "ConclaveError invalid-options");
     for (const options of [store, { storageName: "none" }])
-      assert.equal(await call(page, "moveFile", options, PASSPHRASE), "ConclaveError not-found");
+      assert.equal(await call(page, "recreateTransferFile", options, PASSPHRASE), "ConclaveError not-found");
     assert.deepEqual(await call(page, "conversations"), []);
     const file = await call(page, "move", PASSPHRASE);
     const bytes = Buffer.from(file, "base64");

@@ -1,4 +1,4 @@
-// Tests migrations, their backups and `Endpoint.restore` in a real browser, with an invented next release.
+// Tests migrations, their backups and `Endpoint.rollBackMigration` in a real browser, with an invented next release.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -20,10 +20,10 @@ import { LAYOUT, withManyCursors, withoutTombstones } from "../support/stores.mj
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
-const restore = (opened) =>
+const rollBack = (opened) =>
   opened.evaluate(async (storageName) => {
     const { Endpoint } = await import("/client/index.js");
-    return Endpoint.restore({ storageName }).then(
+    return Endpoint.rollBackMigration({ storageName }).then(
       () => "restored",
       (error) => error.code,
     );
@@ -111,7 +111,7 @@ describe("a store's migration in a browser", () => {
     assert.equal((await open(opened)).code, undefined);
     await close(opened);
 
-    assert.equal(await restore(opened), "not-found");
+    assert.equal(await rollBack(opened), "not-found");
     const backup = await dump(opened, `${STORE} backup`);
     assert.deepEqual(Object.values(backup.stores).flat(), [[["backup"], `superseded by layout ${LAYOUT + 1}`]]);
     // Restore the old rows manually.
@@ -154,13 +154,13 @@ describe("a store's migration in a browser", () => {
     const { stores } = await dump(opened);
     const refused = await open(opened);
     assert.equal(refused.code, "migration-failed");
-    assert.match(refused.message, /Endpoint\.restore/);
+    assert.match(refused.message, /Endpoint\.rollBackMigration/);
     assert.equal(refused.cause.code, "corrupt");
     assert.match(refused.cause.message, /certified_records/);
     assert.equal((await open(opened)).code, "migration-failed");
-    assert.equal(await restore(opened), "restored");
+    assert.equal(await rollBack(opened), "restored");
     assert.deepEqual((await dump(opened)).stores, stores);
-    assert.equal(await restore(opened), "not-found");
+    assert.equal(await rollBack(opened), "not-found");
     assert.equal(await inspect(opened), "migrate");
   });
 
@@ -205,7 +205,7 @@ describe("a store's migration in a browser", () => {
     assert.equal(broken.code, "migration-failed");
     assert.match(broken.message, /Nothing was changed/);
     assert.deepEqual(await dump(opened), before);
-    assert.equal(await restore(opened), "not-found");
+    assert.equal(await rollBack(opened), "not-found");
     await fail(undefined);
     assert.equal((await open(opened)).code, undefined);
     await close(opened);

@@ -93,7 +93,7 @@ test("every public function that takes options refuses unknown ones, before it d
   for (const name of [
     "open",
     "reset",
-    "moveFile",
+    "recreateTransferFile",
     "send",
     "history",
     "events",

@@ -41,7 +41,7 @@ pub async fn inspect(storage_name: String) -> Result<String, Failure> {
 
 /// Restores the store from its pre-migration backup, provided that no endpoint has started since the
 /// migration.
-#[wasm_bindgen]
-pub async fn restore(storage_name: String) -> Result<(), Failure> {
-    Ok(store::restore(&storage_name).await?)
+#[wasm_bindgen(js_name = rollBackMigration)]
+pub async fn roll_back_migration(storage_name: String) -> Result<(), Failure> {
+    Ok(store::roll_back_migration(&storage_name).await?)
 }

@@ -32,7 +32,7 @@ mod transport;
 mod verifier;
 
 pub use endpoint::{EarlyHandle, Handle, OpenOptions};
-pub use exports::{inspect, open, restore};
+pub use exports::{inspect, open, roll_back_migration};
 pub use failure::Failure;
 pub use observer::Observer;
 #[cfg(feature = "store-suite")]

@@ -36,7 +36,7 @@ export function arriveForm(onOpen: (endpoint: Endpoint) => void): HTMLElement {
 export function movedPage(name: string, onDone: () => void): HTMLElement {
   const store = { url: location.origin, name };
   const form = passphraseForm("again", "Download the file again", async (passphrase) => {
-    download(await Endpoint.moveFile(store, passphrase), `${name}.conclave`);
+    download(await Endpoint.recreateTransferFile(store, passphrase), `${name}.conclave`);
   });
   form.prepend(
     hint("Only if the member has not arrived anywhere: did the download fail, or did you forget the passphrase?"),

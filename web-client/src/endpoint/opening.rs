@@ -212,7 +212,7 @@ fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
         Some(from) => Failure::from(StoreFailure::new(
             Code::MigrationFailed,
             format!(
-                "the store does not verify after its migration from layout {from}. `Endpoint.restore` puts it back as it \
+                "the store does not verify after its migration from layout {from}. `Endpoint.rollBackMigration` puts it back as it \
                  was, for the release that wrote it"
             ),
         ))

@@ -42,7 +42,7 @@ pub(super) async fn migrate(
         .await
         .map_err(|failure| failed(failure, "Nothing was changed"))?;
     let advice = if has_backups(&watched.0) {
-        "`Endpoint.restore` puts the store back as it was, for the release that wrote it"
+        "`Endpoint.rollBackMigration` puts the store back as it was, for the release that wrote it"
     } else {
         "Keep the store: the next opening continues where this one stopped"
     };

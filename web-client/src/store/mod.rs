@@ -31,7 +31,7 @@ pub(crate) use connection::host_failure;
 use connection::{Connection, Mode};
 pub(crate) use failure::StoreFailure;
 use opening::{MOVED, Opened, STARTED, read_page, read_tables, snapshot_of};
-pub(crate) use opening::{inspect, restore};
+pub(crate) use opening::{inspect, roll_back_migration};
 use requests::{Change, Lookup, Rows};
 
 use crate::observer::Observer;

@@ -248,7 +248,7 @@ pub(super) async fn supersede_backup(name: &str) -> Result<(), StoreFailure> {
 
 /// Restores the backup in one transaction, provided that no endpoint has started since the migration. The
 /// caller must have exclusive access.
-pub(crate) async fn restore(name: &str) -> Result<(), StoreFailure> {
+pub(crate) async fn roll_back_migration(name: &str) -> Result<(), StoreFailure> {
     let mut inspection = Inspection::at(name).await?;
     let (backup, state) = backup_of(name).await?;
     inspection.backup = state;

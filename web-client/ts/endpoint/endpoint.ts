@@ -248,8 +248,8 @@ export class Endpoint {
    *
    * @throws {@link ConclaveError}
    */
-  static async moveFile(options: StoreOptions, passphrase: string): Promise<Blob> {
-    return new SelectedStore(options).moveFile(passphrase);
+  static async recreateTransferFile(options: StoreOptions, passphrase: string): Promise<Blob> {
+    return new SelectedStore(options).recreateTransferFile(passphrase);
   }
 
   /**
@@ -263,14 +263,14 @@ export class Endpoint {
   }
 
   /**
-   * Restores a store's backup after `migration-failed`, so that the release that wrote it can open it again. Fails with
-   * `not-found` if an endpoint has already run on the migrated store, because the record of later signatures
-   * would be lost.
+   * Undoes a migration that ended in `migration-failed`, so that the previous release can open the store again. Fails
+   * with `not-found` if an endpoint has already run on the migrated store, because the record of what it has signed
+   * since then would be lost.
    *
    * @throws {@link ConclaveError}
    */
-  static async restore(options: StoreOptions): Promise<void> {
-    return new SelectedStore(options).restore();
+  static async rollBackMigration(options: StoreOptions): Promise<void> {
+    return new SelectedStore(options).rollBackMigration();
   }
 
   /**
@@ -809,7 +809,7 @@ export class Endpoint {
    * {@link Endpoint.arrive}. The passphrase must be at least 12 characters long. {@link closed} resolves with the
    * {@link ConclaveError} `moved`.
    *
-   * The store keeps its data until {@link Endpoint.reset} is called, so {@link Endpoint.moveFile} can recreate a lost
+   * The store keeps its data until {@link Endpoint.reset} is called, so {@link Endpoint.recreateTransferFile} can recreate a lost
    * file.
    *
    * **An agent cannot be backed up.** A copy that is used alongside or after the original could sign two different

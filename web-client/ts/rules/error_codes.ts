@@ -240,7 +240,7 @@ export type ErrorCode =
   | "key-used-elsewhere"
   /**
    * The member has been moved out of this store with `move`. Final: open it in the destination store. If the move file
-   * was lost before the member arrived there, recreate it with `Endpoint.moveFile`.
+   * was lost before the member arrived there, recreate it with `Endpoint.recreateTransferFile`.
    */
   | "moved"
   /**
@@ -274,12 +274,12 @@ export type ErrorCode =
   /**
    * The file is incomplete, modified or of the wrong kind. For example, a download does not match the description in
    * its post. Final: do not rely on the file, and ask for the original. If it is a moved member's file, call
-   * `Endpoint.moveFile` in the old store.
+   * `Endpoint.recreateTransferFile` in the old store.
    */
   | "invalid-file"
   /**
    * The passphrase does not decrypt the moved member's file. Final: enter it again, or create a new file with
-   * `Endpoint.moveFile` in the old store.
+   * `Endpoint.recreateTransferFile` in the old store.
    */
   | "wrong-passphrase";
 

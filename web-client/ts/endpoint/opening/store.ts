@@ -47,12 +47,12 @@ export type StoreOptions = StoreAccess &
 export interface Store {
   /** Reports what opening the store would do, without writing anything or taking a lock. */
   inspect(): Promise<StoreInspection>;
-  /** Restores the backup that was taken before a failed migration. */
-  restore(): Promise<void>;
+  /** Undoes a failed migration, using the backup that was taken before it. */
+  rollBackMigration(): Promise<void>;
   /** Deletes the store, its backup, its cached files and its key. */
   reset(): Promise<void>;
   /** Creates the encrypted transfer file of an agent that `Endpoint.move` has already disabled in this store. */
-  moveFile(passphrase: string): Promise<Blob>;
+  recreateTransferFile(passphrase: string): Promise<Blob>;
 }
 
 /**
@@ -75,10 +75,10 @@ export class SelectedStore implements Store {
     return module.inspect(name).catch(throwFromCore);
   }
 
-  async restore(): Promise<void> {
+  async rollBackMigration(): Promise<void> {
     const [host, name] = await this.#find(identify);
     const module = await loadStoreCore(host, this.#options.wasm);
-    await host.withLock(name, () => module.restore(name).catch(throwFromCore));
+    await host.withLock(name, () => module.rollBackMigration(name).catch(throwFromCore));
   }
 
   async reset(): Promise<void> {
@@ -92,7 +92,7 @@ export class SelectedStore implements Store {
     });
   }
 
-  async moveFile(passphrase: string): Promise<Blob> {
+  async recreateTransferFile(passphrase: string): Promise<Blob> {
     checkPassphrase(passphrase);
     return packStore(...(await this.#find(identify)), passphrase);
   }
