@@ -14,7 +14,13 @@ import { restore } from "./restore.js";
 import { explainExport, explainMissingKey, explainProblem } from "./wording.js";
 import { verify } from "./verify.js";
 
-/** The exit status of the command-line tools for each verdict. */
+/**
+ * The exit status of the command-line tools for each verdict.
+ *
+ * Exported for Conclave's own tools. It may change or be removed in any release.
+ *
+ * @beta
+ */
 export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   verified: 0,
   failed: 1,

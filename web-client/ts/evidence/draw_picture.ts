@@ -67,7 +67,10 @@ function paint(bitmap: ImageBitmap, canvas: Canvas): void {
  * `box` is the space that your page gives the canvas. It matters because a browser shrinks a larger canvas by skipping
  * pixels, and a dishonest sender can hide a different picture in the pixels that remain.
  *
+ * Exported for Conclave's own tools. It may change or be removed in any release.
+ *
  * @throws the signal's reason, or `invalid-options` if the file cannot be read.
+ * @beta
  */
 export function drawPicture(file: Blob, canvas: Canvas, box: Box, signal: AbortSignal): Promise<PictureCheck> {
   return draw(file, canvas, box, DRAWN_SIDE_MAX, signal);

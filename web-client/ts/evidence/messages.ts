@@ -22,11 +22,15 @@ import { isNote } from "./severity.js";
 export interface Mark {
   /**
    * The kind of mark. The kinds are the same as on a view's rows, except that a report gives `no-context` to every
-   * reply without a context. Any release may add new kinds. These appear only in reports:
+   * reply without a context. These appear only in reports:
    *
    * - `date`: the message's date contradicts another date.
    * - `unchecked-file`: an attached file was not compared with a supplied one.
    * - `unsent-file`: the message refers to a supplied file, but the members could not have downloaded it.
+   *
+   * Any release may add, rename or remove kinds.
+   *
+   * @beta
    */
   readonly kind: PostMark["kind"] | "date" | "unchecked-file" | "unsent-file";
   /**

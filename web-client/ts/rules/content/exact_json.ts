@@ -6,7 +6,13 @@
 /** Matches a JSON string, number, bracket, brace or comma. Assumes that the input is valid JSON. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|[{}[\],]/g;
 
-/** A place where the parsed value differs from the JSON text. */
+/**
+ * A place where the parsed value differs from the JSON text.
+ *
+ * Exported for Conclave's own tools. It may change or be removed in any release.
+ *
+ * @beta
+ */
 export interface JsonDifference {
   /** The keys and array indices that lead to the value. */
   readonly path: readonly (string | number)[];
@@ -17,6 +23,10 @@ export interface JsonDifference {
 /**
  * Yields each place where parsing `json` would silently lose information: a duplicate key, a `__proto__` key, or a
  * number that `JSON.parse` rounds. Reject such text before you sign its value. `json` must be valid JSON.
+ *
+ * Exported for Conclave's own tools. It may change or be removed in any release.
+ *
+ * @beta
  */
 export function* jsonDifferences(json: string): Iterable<JsonDifference> {
   /**

@@ -160,7 +160,13 @@ export function markHidden(text: string): string {
   return new TextMarker().mark(text);
 }
 
-/** Like `JSON.stringify`, with {@link markHidden} applied to every string and key. */
+/**
+ * Like `JSON.stringify`, with {@link markHidden} applied to every string and key.
+ *
+ * Exported for Conclave's own tools. It may change or be removed in any release.
+ *
+ * @beta
+ */
 export function markedJson(value: unknown, indent?: number): string {
   return markStrings(JSON.stringify(value, null, indent), markHidden);
 }

@@ -11,7 +11,11 @@ import type { AgentAddress } from "../types.js";
  * not evidence against any other member. Post numbers start at 1, and are `undefined` until the post is certified.
  *
  * `crossed`, `overtaking`, `reordered` and `no-context` are *notes*, which are routine in honest conversations. The
- * other kinds are warnings. Any release may add kinds.
+ * other kinds are warnings.
+ *
+ * Any release may add, rename or remove kinds, so handle the ones that you do not know.
+ *
+ * @beta
  */
 export type PostMark =
   /**

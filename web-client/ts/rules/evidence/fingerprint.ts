@@ -47,6 +47,10 @@ export function keyInFile(start: string): Ed25519Jwk | undefined | "older-format
 /**
  * Returns whether `text` looks like a key, a thumbprint URI or a fingerprint. A command must never treat such text as a
  * file path, because a forger can send a file that is named after the real fingerprint.
+ *
+ * Exported for Conclave's own tools. It may change or be removed in any release.
+ *
+ * @beta
  */
 export function isKeyText(text: string): boolean {
   return /^\s*(\{|urn:|[\da-f\s:-]{32,}$)/i.test(text);
