@@ -1,4 +1,5 @@
-//! Tests the crate through its public API. All tests are one program, because each program takes long to compile.
+//! Tests the crate through its public API. All tests are in one binary, because each test binary is slow to
+//! compile.
 
 mod engine;
 mod export;

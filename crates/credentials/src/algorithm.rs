@@ -1,6 +1,7 @@
 //! The accepted token signature algorithms (AUTH-008).
 
-/// An algorithm of RFC 7518 or RFC 8037. `none` and HMAC are left out, which prevents algorithm confusion.
+/// A token signature algorithm from RFC 7518 or RFC 8037. `none` and HMAC are excluded to prevent algorithm
+/// confusion attacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Algorithm {
     /// RSASSA-PKCS1-v1_5 with SHA-256.
@@ -17,21 +18,21 @@ pub enum Algorithm {
     EdDsa,
 }
 
-/// What kind of key an algorithm takes.
+/// The kind of public key that an algorithm requires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KeyKind {
-    /// RSA.
+    /// An RSA public key.
     Rsa,
-    /// A point of P-256.
+    /// An ECDSA public key on the P-256 curve.
     P256,
-    /// A point of P-384.
+    /// An ECDSA public key on the P-384 curve.
     P384,
     /// An Ed25519 public key.
     Ed25519,
 }
 
 impl Algorithm {
-    /// Every algorithm.
+    /// All accepted algorithms.
     pub const ALL: [Self; 6] = [
         Self::Rs256,
         Self::Rs384,
@@ -41,7 +42,7 @@ impl Algorithm {
         Self::EdDsa,
     ];
 
-    /// Returns the name used in `alg`.
+    /// Returns the algorithm's name as it appears in the `alg` field of a token or key.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {

@@ -10,36 +10,37 @@ use crate::bearer::TOKEN_BYTES_MAX;
 pub const API_KEY_BYTES_MIN: usize = 32;
 /// The maximum length of an API key, in bytes: the same as for any bearer token.
 pub const API_KEY_BYTES_MAX: usize = TOKEN_BYTES_MAX;
-/// How many API keys a deployment may have.
+/// The maximum number of API keys in a deployment.
 pub const API_KEY_COUNT_MAX: usize = 256;
-/// The longest name of an API key, in bytes.
+/// The maximum length of an API key's name, in bytes.
 pub const API_KEY_NAME_BYTES_MAX: usize = 64;
 
-/// What is wrong with an API key.
+/// The reason why an API key is invalid or cannot be added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ApiKeyError {
-    /// The name is not safe to write to a log.
+    /// The key's name is empty, too long, or contains characters that are not safe to log.
     #[error(
         "the name of an API key begins with a letter or digit and has at most {API_KEY_NAME_BYTES_MAX} letters, digits \
          and . _ -"
     )]
     Name,
-    /// Its value is too short or too long.
+    /// The key's value is too short or too long.
     #[error("an API key has {API_KEY_BYTES_MIN} to {API_KEY_BYTES_MAX} bytes, not {length}")]
     Length {
         /// The length of the value in bytes.
         length: usize,
     },
-    /// The value has a byte that an HTTP header cannot carry unchanged.
+    /// The key's value contains a byte that an HTTP header cannot carry unchanged.
     #[error("byte {offset} of the API key is not a visible ASCII character")]
     Character {
-        /// The byte's offset in the value.
+        /// The offset of the first invalid byte in the value.
         offset: usize,
     },
     /// Two keys share a value or a name, so the caller would be ambiguous.
     #[error("another API key has the same name or value")]
     Repeated,
-    /// There are too many keys to compare each request with all of them.
+    /// The number of keys would exceed `API_KEY_COUNT_MAX`. It is limited because each request is compared
+    /// with every key.
     #[error("there are more than {API_KEY_COUNT_MAX} API keys")]
     TooMany,
 }
@@ -64,10 +65,11 @@ impl fmt::Debug for ApiKeys {
 }
 
 impl ApiKeys {
-    /// Adds a key.
+    /// Adds the API key `value` under `name`.
     ///
     /// # Errors
-    /// Fails if the key is invalid, a duplicate or one too many. The error never contains the value.
+    /// Fails if the key is invalid or a duplicate, or if the maximum number of keys has been reached. The
+    /// error never contains the value.
     pub fn add(&mut self, name: &str, value: &str) -> Result<(), ApiKeyError> {
         check_name(name)?;
         check_value(value)?;
@@ -85,18 +87,19 @@ impl ApiKeys {
         Ok(())
     }
 
-    /// Whether there are no keys.
+    /// Returns whether there are no keys.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The names of the keys.
+    /// Returns the names of the keys.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().map(|key| key.name.as_str())
     }
 
-    /// Returns the name of the key equal to `token`. Compares all keys in full, so timing reveals nothing about them.
+    /// Returns the name of the key equal to `token`. Compares all keys in full, so timing reveals nothing
+    /// about them.
     #[must_use]
     pub fn name_of(&self, token: &str) -> Option<&str> {
         let hash = hash(token);
@@ -139,7 +142,8 @@ fn hash(value: &str) -> [u8; 32] {
     Sha256::digest(value).into()
 }
 
-/// Compares in constant time. `black_box` stops the compiler from exiting at the first difference.
+/// Compares two hashes in constant time. `black_box` stops the compiler from exiting early at the first
+/// difference.
 fn is_equal(one: &[u8; 32], other: &[u8; 32]) -> bool {
     let differences = one
         .iter()

@@ -7,7 +7,7 @@ use crate::Rejection;
 /// The maximum length of a token, in bytes.
 pub const TOKEN_BYTES_MAX: usize = 8192;
 
-/// Matched case-insensitively.
+/// The `authorization` scheme for bearer tokens, matched case-insensitively.
 const SCHEME: &str = "bearer";
 
 /// The prefix of the subprotocol that carries a token. The token follows as unpadded base64url.
@@ -15,10 +15,12 @@ const SCHEME: &str = "bearer";
 /// A web page cannot set headers on a WebSocket, and a token in the URL would end up in logs.
 pub const SUBPROTOCOL_PREFIX: &str = "conclave.bearer.";
 
-/// The prefix of the subprotocol that carries an agent's proof. The proof follows unchanged.
+/// The prefix of the subprotocol that carries an agent's proof (a signed statement of its identity). The
+/// proof follows without further encoding.
 const PROOF_PREFIX: &str = "conclave.agent.";
 
-/// Extracts an agent's proof from a WebSocket's `sec-websocket-protocol`.
+/// Extracts an agent's proof (a signed statement of its identity) from a WebSocket's `sec-websocket-protocol`
+/// header.
 #[must_use]
 pub fn proof_of_subprotocols(offered: &str) -> Option<&str> {
     offered
@@ -29,7 +31,8 @@ pub fn proof_of_subprotocols(offered: &str) -> Option<&str> {
 /// Extracts the token from an `authorization` header.
 ///
 /// # Errors
-/// [`Rejection::Missing`] if there is no header, [`Rejection::NotBearer`] unless it has the form `Bearer <token>`.
+/// Returns [`Rejection::Missing`] if there is no header, or [`Rejection::NotBearer`] if it is not of the form
+/// `Bearer <token>`.
 pub fn from_header(value: Option<&str>) -> Result<&str, Rejection> {
     let value = value.ok_or(Rejection::Missing)?;
     let (scheme, token) = value.split_once(' ').ok_or(Rejection::NotBearer)?;
@@ -40,8 +43,8 @@ pub fn from_header(value: Option<&str>) -> Result<&str, Rejection> {
     Ok(token)
 }
 
-/// Converts the token in a WebSocket's `sec-websocket-protocol`, if any, to an `authorization` header value. Invalid
-/// base64url gives an empty token, which is rejected later.
+/// Converts the token in a WebSocket's `sec-websocket-protocol` header, if any, to an `authorization` header
+/// value. Invalid base64url results in an empty token, which is rejected later.
 #[must_use]
 pub fn header_of_subprotocols(offered: &str) -> Option<String> {
     let token = offered
@@ -55,9 +58,10 @@ pub fn header_of_subprotocols(offered: &str) -> Option<String> {
     Some(format!("Bearer {token}"))
 }
 
-/// Chooses the subprotocol for the WebSocket response: the first one without a bearer token, so that the secret is not
-/// echoed. If there is none, chooses the one with the token, because a browser closes the socket when the server
-/// chooses nothing. Ignores an agent's proof, and entries that do not match the `token` grammar of RFC 9110.
+/// Chooses the subprotocol for the WebSocket response: the first one without a bearer token, so that the
+/// secret is not echoed. Falls back to the one with the token, because a browser closes the socket if the
+/// server chooses none. Ignores an agent's proof, and entries that do not match the `token` grammar of
+/// RFC 9110.
 #[must_use]
 pub fn chosen_subprotocol(offered: &str) -> Option<String> {
     let mut protocols = offered

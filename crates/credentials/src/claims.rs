@@ -11,12 +11,12 @@ pub const DEFAULT_LEEWAY_SECONDS: u32 = 60;
 /// The maximum configurable tolerance for clock skew, in seconds (AUTH-032).
 pub const LEEWAY_SECONDS_MAX: u32 = 300;
 
-/// The claims of OpenID Connect that hold whatever a user has typed, unless the token says that they are verified.
+/// The OpenID Connect claims that hold unchecked user input, unless the token marks them as verified.
 const TYPED_BY_USERS: [&str; 2] = ["email", "phone_number"];
-/// Above this, two numbers in JSON can be read as one.
+/// The largest safe integer, 2^53 - 1. Above it, distinct JSON integers can parse to the same `f64`.
 const EXACT_NUMBER_MAX: f64 = 9_007_199_254_740_991.0;
 
-/// The claims that a token needs to pass authentication.
+/// The requirements that a token's claims must meet to pass authentication.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expectations {
     /// The token must have one of these audiences. An empty list accepts any.
@@ -25,9 +25,10 @@ pub struct Expectations {
     pub issuers: Vec<String>,
     /// The token must have all of these scopes.
     pub required_scopes: Vec<String>,
-    /// The tolerance for `exp` and `nbf`, in seconds, at most 300.
+    /// The clock skew tolerated when checking `exp` and `nbf`, in seconds. At most 300.
     pub leeway_seconds: u32,
-    /// The claim that says who the caller is, if any does. Set it with [`crate::Credentials::identify_by`].
+    /// The name of the claim that identifies the caller, if any. Set it with
+    /// [`crate::Credentials::identify_by`].
     pub identity_claim: Option<String>,
 }
 
@@ -43,7 +44,7 @@ impl Default for Expectations {
     }
 }
 
-/// A claim that has the wrong type.
+/// The error for a claim whose value has the wrong JSON type.
 struct WrongType;
 
 type Claim<T> = Result<Option<T>, WrongType>;
@@ -52,8 +53,8 @@ impl Expectations {
     /// Checks a token's claims at `now_seconds` since the Unix epoch.
     ///
     /// # Errors
-    /// Returns the first failure in this order: times, audience, issuer, any claim of the wrong type, scopes, an
-    /// identity that is not verified.
+    /// Returns the first failure, checking in this order: validity period, audience, issuer, claim types,
+    /// scopes, and whether the identity claim is verified.
     pub fn check(&self, token: &VerifiedToken, now_seconds: u64) -> Result<(), Rejection> {
         let claims = token.claims();
         let times = [time(claims, "exp"), time(claims, "nbf")];
@@ -102,7 +103,8 @@ impl Expectations {
         }
     }
 
-    /// Returns the names and values of the claims that are texts. An identity that is a whole number counts as its digits.
+    /// Returns the names and values of the token's string claims. If the identity claim is a non-negative
+    /// safe integer, it is included as a decimal string.
     pub(crate) fn text_claims(&self, token: &VerifiedToken) -> Vec<(String, String)> {
         let text = |name: &String, value: &Json| match value {
             Json::Number(id) if self.identity_claim.as_ref() == Some(name) => {
@@ -117,7 +119,9 @@ impl Expectations {
     }
 }
 
-/// Whether the issuer stands for the claim `name`. It says so in `<name>_verified`, which some issuers write as a text.
+/// Returns whether the issuer vouches for the claim `name`, according to `<name>_verified`, which some
+/// issuers write as a string. If that flag is absent, every claim except `email` and `phone_number` counts as
+/// verified.
 fn is_verified(claims: &Object, name: &str) -> bool {
     match claims.get(&format!("{name}_verified")) {
         None => !TYPED_BY_USERS.contains(&name),
@@ -125,7 +129,7 @@ fn is_verified(claims: &Object, name: &str) -> bool {
     }
 }
 
-/// Whether the token has one of the `wanted` values. An empty `wanted` accepts every token.
+/// Returns whether any of the token's values (`said`) is in `wanted`. An empty `wanted` accepts every token.
 fn is_one_of(said: &[&str], wanted: &[String]) -> bool {
     wanted.is_empty() || said.iter().any(|said| wanted.iter().any(|wanted| wanted == said))
 }
@@ -146,8 +150,8 @@ fn text<'a>(claims: &'a Object, name: &str) -> Claim<&'a str> {
     }
 }
 
-/// Reads `scope`, which is a space-separated string or a list with one scope per entry. Microsoft Entra and Okta
-/// call it `scp`.
+/// Reads the `scope` claim, which is a space-separated string or a list with one scope per entry. Falls back
+/// to `scp`, the name that Microsoft Entra and Okta use.
 fn scopes(claims: &Object) -> Result<Vec<&str>, WrongType> {
     let name = if claims.contains_key("scope") {
         "scope"

@@ -1,5 +1,5 @@
-//! Parses and validates the `CONCLAVE_AUTH_*` variables (AUTH-003, AUTH-029 to AUTH-034, CONF-005, CONF-066). Start at
-//! `Credentials::from_variables`.
+//! Parses and validates the `CONCLAVE_AUTH_*` variables (AUTH-003, AUTH-029 to AUTH-034, CONF-005, CONF-066).
+//! Start at `Credentials::from_variables`.
 
 use std::{fmt, rc::Rc};
 
@@ -19,9 +19,9 @@ pub const PREFIX: &str = "CONCLAVE_AUTH_";
 pub const ENABLED: &str = "CONCLAVE_AUTH_ENABLED";
 /// The prefix of an API key's variable. The key's name follows it.
 pub const API_KEY_PREFIX: &str = "CONCLAVE_AUTH_API_KEY_";
-/// The variable for the URL of the key set.
+/// The variable that holds the URL of the JSON Web Key Set.
 pub const JWKS_URL: &str = "CONCLAVE_AUTH_JWKS_URL";
-/// The variable for inline signing keys.
+/// The variable that lists token signing keys inline, as an alternative to a key set URL.
 pub const KEYS: &str = "CONCLAVE_AUTH_KEYS";
 const AGENTS: &str = "CONCLAVE_AUTH_AGENTS";
 const AUDIENCES: &str = "CONCLAVE_AUTH_AUDIENCES";
@@ -31,7 +31,8 @@ const LEEWAY_SECONDS: &str = "CONCLAVE_AUTH_LEEWAY_SECONDS";
 const REFRESH_SECONDS: &str = "CONCLAVE_AUTH_JWKS_REFRESH_SECONDS";
 const STALE_SECONDS_MAX: &str = "CONCLAVE_AUTH_JWKS_MAX_STALE_SECONDS";
 
-/// Every variable about credentials; `<name>` stands for what the operator chooses.
+/// The names of all credential variables. `<name>` is a placeholder for the name that the operator gives an
+/// API key.
 pub const ALL_NAMES: [&str; 11] = [
     ENABLED,
     AGENTS,
@@ -46,18 +47,19 @@ pub const ALL_NAMES: [&str; 11] = [
     STALE_SECONDS_MAX,
 ];
 
-/// How many audiences, issuers or scopes may be configured.
+/// The maximum number of entries in each configured list of audiences, issuers or scopes.
 pub const LIST_ENTRIES_MAX: usize = 32;
-/// The longest audience, issuer or scope, in bytes. Helps keep the public configuration below 64 KiB (CONF-009).
+/// The maximum length of an audience, issuer or scope, in bytes. Helps keep the public configuration below 64
+/// KiB (CONF-009).
 pub const LIST_ENTRY_BYTES_MAX: usize = 256;
 
-/// An invalid variable. The error never contains a secret.
+/// The error for an invalid configuration variable. It never contains a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {reason}")]
 pub struct ConfigurationError {
-    /// The variable.
+    /// The name of the invalid variable.
     pub key: String,
-    /// What is wrong with it.
+    /// Why the variable is invalid.
     pub reason: String,
 }
 
@@ -76,7 +78,7 @@ impl JwksUrl {
     /// Parses an `https` URL, or an `http` URL with a loopback host (AUTH-015).
     ///
     /// # Errors
-    /// Returns the reason, which never quotes the URL.
+    /// Returns the reason why the URL is invalid, without quoting the URL.
     pub fn parse(text: &str) -> Result<Self, String> {
         let url = HttpUrl::parse_verbatim(text).map_err(|error| error.to_string())?;
         if !url.origin().is_https() && !url.origin().is_loopback() {
@@ -85,7 +87,7 @@ impl JwksUrl {
         Ok(Self(url))
     }
 
-    /// Returns the full URL for fetching. Never log it.
+    /// Returns the full URL for fetching the key set. Never log it, because it may contain a secret.
     #[must_use]
     pub fn expose(&self) -> &str {
         self.0.expose()
@@ -98,12 +100,12 @@ impl JwksUrl {
     }
 }
 
-/// The keys that sign tokens.
+/// The source of the public keys that verify signed tokens.
 #[derive(Clone, Debug, PartialEq)]
 pub enum SigningKeys {
     /// No signing keys: only API keys are accepted.
     None,
-    /// Keys written in the configuration.
+    /// Keys listed directly in the configuration.
     Inline(Rc<KeySet>),
     /// Keys fetched from a URL.
     Fetched {
@@ -119,11 +121,13 @@ pub enum SigningKeys {
 pub struct Credentials {
     /// The accepted API keys.
     pub api_keys: ApiKeys,
-    /// The keys that verify signed tokens. `None` only if API keys or agents are accepted.
+    /// The keys that verify signed tokens. Can be `SigningKeys::None` only if API keys or agents are
+    /// accepted.
     pub signing_keys: SigningKeys,
-    /// The claims that a signed token must have.
+    /// The requirements that a signed token's claims must meet.
     pub expectations: Expectations,
-    /// Whether an agent's proof is enough for a request without a credential.
+    /// Whether a request without an API key or token is accepted if it carries an agent's proof (a signed
+    /// statement of its identity).
     pub accepts_agents: bool,
 }
 
@@ -135,11 +139,14 @@ impl Credentials {
         self.signing_keys != SigningKeys::None
     }
 
-    /// Lets the token's `claim` say who the caller is. To admit callers, any token of a trusted key may do. To name
-    /// them, it must be made for this deployment, and two issuers must not be able to name the same caller.
+    /// Makes the token claim named `claim` identify the caller.
+    ///
+    /// Any token signed by a trusted key may be enough to admit a caller, but identifying one is stricter:
+    /// the token must have been issued for this deployment, and two issuers must not be able to claim the
+    /// same identity.
     ///
     /// # Errors
-    /// Fails unless an audience and exactly one issuer are set.
+    /// Fails unless at least one audience and exactly one issuer are configured.
     pub fn identify_by(&mut self, claim: &str) -> Result<(), ConfigurationError> {
         if self.expectations.audiences.is_empty() {
             return Err(error(
@@ -157,21 +164,21 @@ impl Credentials {
         Ok(())
     }
 
-    /// Reads the credentials from environment variables. Returns `None` if none of these variables is set, or if
-    /// `CONCLAVE_AUTH_ENABLED` is `false`. In that case the others are not validated.
+    /// Reads the credentials from environment variables. Returns `None` if none of the variables below is
+    /// set, or if `CONCLAVE_AUTH_ENABLED` is `false`, in which case the others are not validated.
     ///
-    /// | Variable | Value |
-    /// |---|---|
-    /// | `CONCLAVE_AUTH_ENABLED` | `true` or `false`; required if any of the others is set |
-    /// | `CONCLAVE_AUTH_API_KEY_<name>` | 32 to 8192 visible ASCII characters; a secret |
-    /// | `CONCLAVE_AUTH_AGENTS` | `true` or `false`, by default `false` |
-    /// | `CONCLAVE_AUTH_JWKS_URL` | an `https` URL, or `http` with a loopback host |
-    /// | `CONCLAVE_AUTH_KEYS` | a JSON list of `{"kid", "alg", "public_key"}` with PEM public keys, in place of the URL |
-    /// | `CONCLAVE_AUTH_AUDIENCES`, `…_ISSUERS` | comma-separated; a token must have one of them |
-    /// | `CONCLAVE_AUTH_REQUIRED_SCOPES` | comma-separated; a token must have all of them |
-    /// | `CONCLAVE_AUTH_LEEWAY_SECONDS` | 0 to 300, by default 60 |
-    /// | `CONCLAVE_AUTH_JWKS_REFRESH_SECONDS` | at least 1, by default 300 |
-    /// | `CONCLAVE_AUTH_JWKS_MAX_STALE_SECONDS` | at least 1.1 × the refresh interval + 10, by default 3600 |
+    /// - `CONCLAVE_AUTH_ENABLED`: `true` or `false`. Required if any of the others is set.
+    /// - `CONCLAVE_AUTH_API_KEY_<name>`: a secret of 32 to 8192 visible ASCII characters.
+    /// - `CONCLAVE_AUTH_AGENTS`: `true` or `false`. Defaults to `false`.
+    /// - `CONCLAVE_AUTH_JWKS_URL`: an `https` URL, or an `http` URL with a loopback host.
+    /// - `CONCLAVE_AUTH_KEYS`: a JSON list of `{"kid", "alg", "public_key"}` with PEM public keys, as an
+    ///   alternative to the URL.
+    /// - `CONCLAVE_AUTH_AUDIENCES`, `CONCLAVE_AUTH_ISSUERS`: comma-separated lists. A token must match one
+    ///   entry of each.
+    /// - `CONCLAVE_AUTH_REQUIRED_SCOPES`: a comma-separated list. A token must have all of these scopes.
+    /// - `CONCLAVE_AUTH_LEEWAY_SECONDS`: 0 to 300. Defaults to 60.
+    /// - `CONCLAVE_AUTH_JWKS_REFRESH_SECONDS`: at least 1. Defaults to 300.
+    /// - `CONCLAVE_AUTH_JWKS_MAX_STALE_SECONDS`: at least 1.1 × the refresh interval + 10. Defaults to 3600.
     ///
     /// # Errors
     /// Fails if a variable is unknown, malformed, out of range or missing.
@@ -231,7 +238,8 @@ impl Parts {
             ISSUERS => self.expectations.issuers = parse_list(key, value)?,
             REQUIRED_SCOPES => {
                 let scopes = parse_list(key, value)?;
-                // Spaces separate the scopes of a token, so a scope cannot contain one (RFC 6749 section 3.3).
+                // Spaces separate the scopes of a token, so a scope cannot contain one (RFC 6749 section
+                // 3.3).
                 if scopes.iter().any(|scope| scope.contains(' ')) {
                     return Err(refuse(&"has a space within a scope: they are joined by commas"));
                 }

@@ -1,7 +1,7 @@
 //! Authenticates one request (AUTH-001, AUTH-006, AUTH-007), in three steps:
 //!
-//! 1. [`Gate::present`] reads the header. It accepts an API key at once, or parses a signed token;
-//! 2. [`SignatureCheck::new`] selects the key, and the caller verifies the signature;
+//! 1. [`Gate::present`] reads the header, and either accepts an API key immediately or parses a signed token.
+//! 2. [`SignatureCheck::new`] selects the key, and the calling code verifies the signature.
 //! 3. [`Gate::admit`] takes the result and checks the token's claims.
 //!
 //! A stream is authenticated only when it opens. It stays open even if its token expires (AUTH-004).
@@ -18,7 +18,7 @@ use crate::{
 pub enum Caller {
     /// The holder of the API key with this name. The name may be logged (AUTH-028).
     ApiKey(String),
-    /// The bearer of a token.
+    /// The bearer of a verified token with these claims.
     Token(TextClaims),
 }
 
@@ -41,12 +41,13 @@ pub enum Check {
     Verify(UnverifiedToken),
 }
 
-/// A task for the caller: verify `token.signature()` over `token.signed()` with `key`.
+/// A signature check for the calling code to perform: verify `token.signature()` over `token.signed()` with
+/// `key`.
 #[derive(Clone, Copy, Debug)]
 pub struct SignatureCheck<'a> {
-    /// The token.
+    /// The token whose signature must be verified.
     pub token: &'a UnverifiedToken,
-    /// The key.
+    /// The public key to verify the signature with.
     pub key: &'a KeyMaterial,
 }
 
@@ -54,7 +55,7 @@ impl<'a> SignatureCheck<'a> {
     /// Selects the key that must verify the token.
     ///
     /// # Errors
-    /// Fails if no single key fits. Either error rejects the request as [`Rejection::Untrusted`].
+    /// Fails unless exactly one key matches. On any error, reject the request as [`Rejection::Untrusted`].
     pub fn new(token: &'a UnverifiedToken, keys: &'a KeySet) -> Result<Self, NoKey> {
         let key = keys.select(token.kid(), token.algorithm())?;
         Ok(Self {
@@ -75,10 +76,11 @@ impl<'a> Gate<'a> {
         Self(credentials)
     }
 
-    /// Reads the value of an `authorization` header.
+    /// Starts authenticating a request from its `authorization` header. Accepts a known API key immediately,
+    /// or parses a signed token whose signature must be verified next.
     ///
     /// # Errors
-    /// Returns the first check that the credential fails.
+    /// Returns the rejection for the first check that the credential fails.
     pub fn present(&self, authorization: Option<&str>) -> Result<Check, Rejection> {
         let token = bearer::from_header(authorization)?;
         if token.len() > TOKEN_BYTES_MAX {
@@ -93,11 +95,11 @@ impl<'a> Gate<'a> {
         UnverifiedToken::parse(token).map(Check::Verify)
     }
 
-    /// Finishes authenticating a token at `now_seconds` since the Unix epoch. `is_valid` is the result of the signature
-    /// check.
+    /// Finishes authenticating a token at `now_seconds` since the Unix epoch. `is_valid` is the result of the
+    /// signature check.
     ///
     /// # Errors
-    /// Returns the first check that the token fails.
+    /// Returns the rejection for the first check that the token fails.
     pub fn admit(
         &self,
         token: UnverifiedToken,

@@ -1,5 +1,5 @@
-//! Tests all steps of authentication with forged and malformed tokens. Signatures are simulated: a hash of the key's
-//! secret and the signed bytes.
+//! Tests all steps of authentication with forged and malformed tokens. Signatures are simulated: a hash of
+//! the key's secret and the signed bytes.
 
 use std::rc::Rc;
 
@@ -129,7 +129,8 @@ fn a_good_token_and_an_api_key_are_admitted() {
     );
 }
 
-/// The value of `claim` for a good token with `more` claims, where `claim` names the caller.
+/// Authenticates a valid token with the extra claims `more`, using `claim` to identify the caller. Returns
+/// the caller's identity, if any.
 fn identity(claim: &str, more: &str) -> Result<Option<String>, Rejection> {
     let mut credentials = credentials();
     credentials
@@ -224,7 +225,8 @@ fn what_is_no_token_is_malformed() {
     ] {
         assert_eq!(outcome(case), Err(Rejection::Malformed), "{case}");
     }
-    // The header's last base64 character has unused bits. They must be zero, or a header has two encodings.
+    // The header's last base64 character has unused bits, which must be zero so that a header has only one
+    // encoding.
     let loose = token(r#"{"alg":"EdDSA","kid":"one" }"#, GOOD_CLAIMS);
     assert!(matches!(outcome(&loose), Ok(Caller::Token(_))));
     let (loose_header, rest) = loose.split_once('.').expect("three segments");
@@ -368,10 +370,10 @@ fn only_the_key_a_header_selects_can_verify_it() {
         (r#"{"alg":"EdDSA","kid":"ONE"}"#.to_owned(), "one's"),
         (r#"{"alg":"EdDSA","kid":""}"#.to_owned(), "one's"),
         (format!(r#"{{"alg":"EdDSA","kid":"{long}"}}"#), "one's"),
-        // An algorithm that no key has, and an id for the key that has no id.
+        // An algorithm that no key uses, and a `kid` in a token signed by the key that has no id.
         (r#"{"alg":"RS384"}"#.to_owned(), "two's"),
         (r#"{"alg":"ES256","kid":"three"}"#.to_owned(), "three's"),
-        // Signed by another key, or by nobody.
+        // Signed with the wrong key or an empty secret.
         (GOOD_HEADER.to_owned(), "two's"),
         (GOOD_HEADER.to_owned(), "one"),
         (GOOD_HEADER.to_owned(), ""),

@@ -1,4 +1,5 @@
-//! Parses the signing keys that an operator writes into the configuration, as PEM SubjectPublicKeyInfo (AUTH-017).
+//! Parses the signing keys that an operator lists in the configuration as PEM-encoded SubjectPublicKeyInfo
+//! (AUTH-017).
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use spki::{
@@ -15,28 +16,29 @@ use crate::{
 const PEM_BEGIN: &str = "-----BEGIN PUBLIC KEY-----";
 const PEM_END: &str = "-----END PUBLIC KEY-----";
 
-/// What is wrong with the keys in the configuration.
+/// The reason why the signing keys listed in the configuration are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InlineKeyError {
-    /// Not a JSON list of 1 to 64 objects with exactly the strings `kid`, `alg` and `public_key`.
+    /// The value is not a JSON list of 1 to 64 objects that each have exactly the string fields `kid`, `alg`
+    /// and `public_key`.
     #[error("is not a JSON list of 1 to {KEY_COUNT_MAX} objects with kid, alg and public_key")]
     Shape,
     /// A `kid` is empty, too long or a duplicate.
     #[error("key {index}: its kid is empty, longer than {KID_BYTES_MAX} bytes or that of another key")]
     Kid {
-        /// The key's index in the list, from 0.
+        /// The zero-based index of the invalid key in the list.
         index: usize,
     },
-    /// An `alg` that is not accepted.
+    /// A key's `alg` is not an accepted algorithm.
     #[error("key {index}: its alg is none of RS256, RS384, RS512, ES256, ES384, EdDSA")]
     Algorithm {
-        /// The key's index in the list, from 0.
+        /// The zero-based index of the invalid key in the list.
         index: usize,
     },
     /// A `public_key` is not a valid key for its algorithm.
     #[error("key {index}: its public_key is no PEM public key of its algorithm")]
     PublicKey {
-        /// The key's index in the list, from 0.
+        /// The zero-based index of the invalid key in the list.
         index: usize,
     },
 }
@@ -78,7 +80,7 @@ pub fn parse(text: &str) -> Result<KeySet, InlineKeyError> {
     KeySet::new(keys).ok_or(InlineKeyError::Shape)
 }
 
-/// Decodes a PEM public key to DER. Line breaks are optional, because variables often lose them.
+/// Decodes a PEM public key to DER. Line breaks are optional, because environment variables often lose them.
 fn der_of_pem(pem: &str) -> Option<Vec<u8>> {
     let body = pem.trim().strip_prefix(PEM_BEGIN)?.strip_suffix(PEM_END)?;
     let base64: String = body
@@ -95,11 +97,11 @@ const P256_OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.3
 const P384_OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.132.0.34");
 const ED25519_OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.101.112");
 
-/// The first byte of a point that gives both coordinates.
+/// The prefix byte of an uncompressed elliptic curve point, which contains both coordinates.
 const UNCOMPRESSED: u8 = 4;
 
-/// Whether `der` is the SubjectPublicKeyInfo (RFC 5280) of a key of this kind. That the point is on its curve is
-/// checked later, when the key is imported.
+/// Returns whether `der` is the SubjectPublicKeyInfo (RFC 5280) of a key of this kind. Whether a point lies
+/// on its curve is checked later, when the key is imported.
 fn is_key_of(der: &[u8], kind: KeyKind) -> bool {
     let Ok(info) = SubjectPublicKeyInfoRef::from_der(der) else {
         return false;
@@ -135,7 +137,7 @@ mod tests {
     const INTEGER: u8 = 0x02;
     const RSA_IDENTIFIER: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00";
 
-    /// Made with `openssl genpkey` and `openssl pkey -pubout`.
+    /// A public key generated with `openssl genpkey` and `openssl pkey -pubout`.
     const ED25519: &str = "MCowBQYDK2VwAyEA0jyI/PoJlfir8J87CZaD9Ia+sIuKTaESt/DzBFc7IWk=";
     const P256: &str = "MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE\
         04++tJhEnneZ9JeHmm6D/UaR8XzlizoUMbrBY8ibzkXGhbeR3ARDi6Uh40XmQ4MJgIjKjjP96xLxIHK3BpqcRA==";

@@ -1,6 +1,7 @@
-//! Parses JSON with `serde_json`, and rejects an object that repeats a member.
+//! Parses JSON with `serde_json`, and rejects objects with duplicate member names.
 //!
-//! `serde_json::Value` would keep the last of two equal names. Another reader of the same token might keep the first.
+//! `serde_json::Value` would keep the last duplicate, while another parser reading the same token might keep
+//! the first.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -30,8 +31,8 @@ impl Json {
     }
 }
 
-/// Parses a JSON object. Returns `None` for any other input, for a duplicate member at any depth, and for nesting
-/// deeper than 127 (the limit of `serde_json`).
+/// Parses a JSON object. Returns `None` for any other input, for a duplicate member at any depth, and for
+/// nesting deeper than 127 (the limit of `serde_json`).
 pub(crate) fn object(bytes: &[u8]) -> Option<Object> {
     match serde_json::from_slice(bytes) {
         Ok(Json::Object(object)) => Some(object),

@@ -1,4 +1,5 @@
-//! Parses a JSON Web Key Set, and selects the key that verifies a token (AUTH-009, AUTH-016). Start at `KeySet`.
+//! Parses a JSON Web Key Set, and selects the key that verifies a token (AUTH-009, AUTH-016). Start at
+//! `KeySet`.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 
@@ -7,90 +8,93 @@ use crate::{
     json::{self, Json, Object},
 };
 
-/// The longest key id, in bytes.
+/// The maximum length of a key id, in bytes.
 pub const KID_BYTES_MAX: usize = 256;
-/// The longest key set that is read, in bytes.
+/// The maximum size of a key set document, in bytes.
 pub const KEY_SET_BYTES_MAX: usize = 262_144;
-/// The limit on usable keys in a key set. Further keys are ignored.
+/// The maximum number of usable keys in a key set. Further keys are ignored.
 pub const KEY_COUNT_MAX: usize = 64;
-/// The shortest RSA modulus, in bits (RFC 7518 section 3.3).
+/// The minimum size of an RSA modulus, in bits (RFC 7518 section 3.3).
 pub const RSA_MODULUS_BITS_MIN: usize = 2048;
-/// The longest RSA modulus, in bits. Verification time grows with the square of the length.
+/// The maximum size of an RSA modulus, in bits. Verification time grows with the square of the size.
 pub const RSA_MODULUS_BITS_MAX: usize = 8192;
-/// The longest RSA exponent, in bits.
+/// The maximum size of an RSA exponent, in bits.
 const RSA_EXPONENT_BITS_MAX: usize = 32;
 
-/// A public key, as WebCrypto imports it.
+/// A public key in a format that WebCrypto can import.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KeyMaterial {
     /// A JSON Web Key, reduced to the public members of its key type.
     Jwk(String),
-    /// A SubjectPublicKeyInfo, DER.
+    /// A DER-encoded SubjectPublicKeyInfo.
     Spki(Vec<u8>),
 }
 
-/// A key that signs tokens.
+/// The public half of a key that signs tokens.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SigningKey {
-    /// Its id, of at most 256 bytes.
+    /// The key's id, if it has one. At most 256 bytes.
     pub kid: Option<String>,
-    /// The one algorithm it is for.
+    /// The only algorithm that the key may be used with.
     pub algorithm: Algorithm,
-    /// The key.
+    /// The public key data.
     pub material: KeyMaterial,
 }
 
-/// Keys that sign tokens. At least one, at most 64.
+/// A set of 1 to 64 public keys that verify tokens.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeySet(Vec<SigningKey>);
 
-/// Why an entry of a key set cannot verify tokens. A token that names it is only "not trusted", so the operator needs this.
+/// The reason why an entry of a key set cannot verify tokens. The operator needs this for diagnosis, because
+/// a token that refers to such a key is only rejected as "not trusted".
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unusable {
-    /// Its `alg`, or without one its key type, is not accepted.
+    /// The entry's `alg` is not accepted, or it has no `alg` and its key type is not accepted.
     #[error("is for none of RS256, RS384, RS512, ES256, ES384 and EdDSA")]
     Algorithm,
-    /// Its `kid` is malformed.
+    /// The entry's `kid` is not a string or is too long.
     #[error("has a kid that is no text of at most {KID_BYTES_MAX} bytes")]
     Kid,
-    /// Its public members are malformed, or too weak.
+    /// The entry's public key is malformed or too weak.
     #[error("is no valid key for its algorithm, or an RSA key of under {RSA_MODULUS_BITS_MIN} bits")]
     Material,
 }
 
-/// Why a key set is rejected.
+/// The reason why a key set was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeySetError {
-    /// Longer than 262144 bytes.
+    /// The key set is larger than 262144 bytes.
     #[error("the key set is longer than {KEY_SET_BYTES_MAX} bytes")]
     TooLong,
-    /// Not a JSON object with a `keys` list.
+    /// The key set is not a JSON object with a `keys` list.
     #[error("the key set is no JSON object with a list of keys")]
     Malformed,
-    /// None of its keys can be used.
+    /// The key set contains no usable key.
     #[error("the key set holds no usable key")]
     NoUsableKey,
 }
 
-/// Why no key may verify a token.
+/// The reason why no key could be selected to verify a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoKey {
-    /// The token names a key that is not in the set. A newer set may have it.
+    /// The token's `kid` is not in the set. A newer set may contain it.
     UnknownKid,
-    /// Several keys match, no key has the algorithm, or the named key has a different algorithm.
+    /// Several keys match, no key uses the token's algorithm, or the key with the token's `kid` uses a
+    /// different algorithm.
     Unfit,
 }
 
 impl KeySet {
-    /// Creates a set of the first 64 keys. Returns `None` if `keys` is empty.
+    /// Creates a set from `keys`, keeping only the first 64. Returns `None` if `keys` is empty.
     #[must_use]
     pub fn new(mut keys: Vec<SigningKey>) -> Option<Self> {
         keys.truncate(KEY_COUNT_MAX);
         (!keys.is_empty()).then_some(Self(keys))
     }
 
-    /// Parses a JSON Web Key Set (RFC 7517). Entries whose `use` is not `sig` are ignored. Every other entry is either
-    /// used, or passed to `on_skipped` with its index.
+    /// Parses a JSON Web Key Set (RFC 7517), keeping the first 64 usable keys. Entries that are not objects,
+    /// or that have a `use` other than `sig`, are silently ignored. Other unusable entries are reported to
+    /// `on_skipped` with their index.
     ///
     /// # Errors
     /// Fails if the set is too long, is malformed or has no usable key.
@@ -112,7 +116,7 @@ impl KeySet {
         Self::new(usable).ok_or(KeySetError::NoUsableKey)
     }
 
-    /// The keys, in their order.
+    /// Returns the keys in their original order.
     #[must_use]
     pub fn keys(&self) -> &[SigningKey] {
         &self.0
@@ -160,8 +164,11 @@ fn signing_key(entry: &Object) -> Result<SigningKey, Unusable> {
     })
 }
 
-/// `alg` is optional (RFC 7517 section 4.4), and Microsoft Entra leaves it out. A token must still not choose the
-/// algorithm. So a curve gets the one that it fits, and RSA gets the default of OpenID Connect.
+/// Returns the algorithm of a key set entry, or `None` if it is not supported.
+///
+/// `alg` is optional (RFC 7517 section 4.4), and Microsoft Entra omits it, but a token must still not be
+/// allowed to choose the algorithm. Without `alg`, an elliptic curve key uses the algorithm for its curve,
+/// and an RSA key uses RS256, the OpenID Connect default.
 fn algorithm_of(entry: &Object) -> Option<Algorithm> {
     if let Some(name) = entry.get("alg") {
         return Algorithm::of_name(name.text()?);
@@ -201,15 +208,15 @@ fn public_members(entry: &Object, kind: KeyKind) -> Option<String> {
     }
 }
 
-/// Returns a member's text if it is the base64url of exactly `bytes` bytes.
+/// Returns the string member `name` of `entry`, if it is the base64url encoding of exactly `bytes` bytes.
 fn text_of_bytes<'a>(entry: &'a Object, name: &str, bytes: usize) -> Option<&'a str> {
     let text = entry.get(name)?.text()?;
     let length = URL_SAFE_NO_PAD.decode(text).ok()?.len();
     (length == bytes).then_some(text)
 }
 
-/// Whether an RSA modulus and exponent, both big-endian, are acceptable. An exponent of 1 is not: every message would
-/// be its own signature.
+/// Returns whether an RSA modulus and exponent, both big-endian, are acceptable. An exponent of 1 is rejected
+/// because every message would be its own signature.
 pub(crate) fn is_usable_rsa(modulus: &[u8], exponent: &[u8]) -> bool {
     let is_odd = exponent.last().is_some_and(|byte| byte % 2 == 1);
     (RSA_MODULUS_BITS_MIN..=RSA_MODULUS_BITS_MAX).contains(&bits(modulus))
@@ -217,7 +224,7 @@ pub(crate) fn is_usable_rsa(modulus: &[u8], exponent: &[u8]) -> bool {
         && is_odd
 }
 
-/// Counts the bits of a big-endian number, without leading zeros.
+/// Returns the bit length of a big-endian number, ignoring leading zeros.
 fn bits(number: &[u8]) -> usize {
     let zeros = number.iter().take_while(|byte| **byte == 0).count();
     let Some((first, rest)) = number[zeros..].split_first() else {

@@ -1,41 +1,43 @@
-//! A single-flight cache of the key set: decides when to fetch it and how long to keep it (AUTH-017 to AUTH-019,
-//! AUTH-034).
+//! A single-flight cache of the key set: decides when to fetch it and how long to keep it (AUTH-017 to
+//! AUTH-019, AUTH-034).
 //!
-//! A request that needs keys asks this state machine for its next [`Step`]. One request at a time gets a [`Lease`] to
-//! fetch, and reports the result with [`KeySource::settle`]. A Worker has no background timers, so requests do all the
-//! fetching:
+//! A request that needs keys asks this state machine for its next [`Step`]. One request at a time holds a
+//! [`Lease`] to fetch, and reports the result with [`KeySource::settle`]. A Worker has no background timers,
+//! so requests do all the fetching:
 //!
-//! - The first request fetches while the others wait, with up to 3 attempts 1 s apart. After that the source is
-//!   unavailable, and retries every 10 s.
-//! - When a refresh is due, one request fetches in the background. If the process was idle for longer than the refresh
-//!   interval and its delay, it fetches before it uses the cached set again.
-//! - After a failed refresh, the old set is used until it is stale.
-//! - A token that names an unknown key waits for a new fetch. All such tokens share at most one fetch a second.
+//! - The first request fetches while the others wait, with up to 3 attempts 1 s apart. If all of them fail,
+//!   the source is unavailable and retries every 10 s.
+//! - When a refresh is due, one request fetches in the background. If the process was idle for longer than
+//!   the refresh interval plus its jitter, the fetch must finish before the cached set is used again.
+//! - After a failed refresh, the old set is used until it becomes stale.
+//! - A token with an unknown key id waits for a new fetch. All such tokens together trigger at most one fetch
+//!   per second.
 
 use std::rc::Rc;
 
 use crate::key_set::KeySet;
 
-/// The time between refreshes unless configured otherwise, in seconds.
+/// The default interval between refreshes of the key set, in seconds.
 pub const DEFAULT_REFRESH_SECONDS: u32 = 300;
-/// How long a set is used without a successful fetch unless configured otherwise, in seconds.
+/// The default limit on how long a key set is used after the last successful fetch, in seconds.
 pub const DEFAULT_STALE_SECONDS_MAX: u32 = 3600;
-/// How long one fetch may take, in milliseconds (AUTH-033).
+/// The timeout for one fetch of the key set, in milliseconds (AUTH-033).
 pub const FETCH_DEADLINE_MS: u32 = 10_000;
-/// How many attempts are made before a source without keys counts as unavailable (AUTH-017).
+/// The number of failed fetches after which a source without keys counts as unavailable (AUTH-017).
 pub const FIRST_ATTEMPTS: u32 = 3;
-/// The time between the first attempts, in milliseconds.
+/// The delay between the initial attempts to fetch the key set, in milliseconds.
 pub const FIRST_RETRY_MS: u64 = 1_000;
-/// The time after a failed fetch before the next, in milliseconds.
+/// The delay before retrying a failed fetch, other than between the initial attempts, in milliseconds.
 pub const RETRY_MS: u64 = 10_000;
-/// The shortest time between two fetches for unknown keys, in milliseconds.
+/// The minimum interval between fetches triggered by unknown key ids, in milliseconds.
 pub const UNKNOWN_KEY_REFRESH_MS: u64 = 1_000;
-/// A fetch with no reported result after this many milliseconds counts as failed. Its request may be gone.
+/// The lifetime of a lease to fetch, in milliseconds. A fetch that has not reported a result by then counts
+/// as failed, because the request that held the lease may have ended.
 pub const LEASE_MS: u64 = 2 * FETCH_DEADLINE_MS as u64;
 
 const MS_PER_SECOND: u64 = 1_000;
 
-/// How often a key set is fetched.
+/// How often a key set is refreshed, and how long it may be used without a successful refresh.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
     refresh_seconds: u32,
@@ -51,16 +53,16 @@ impl Default for Timing {
     }
 }
 
-/// Why the refresh settings are invalid.
+/// The reason why the key set's refresh settings are invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TimingError {
     /// The refresh interval is zero.
     #[error("a key set is refreshed every second at most")]
     Refresh,
-    /// The set would be stale before the refresh interval, its random delay and one fetch have passed.
+    /// The stale limit is shorter than the refresh interval plus its jitter and the timeout for one fetch.
     #[error("a key set that is refreshed every {refresh_seconds} s may not be stale before {at_least} s")]
     Stale {
-        /// The time between refreshes.
+        /// The configured refresh interval, in seconds.
         refresh_seconds: u32,
         /// The lowest valid stale limit, in seconds.
         at_least: u64,
@@ -68,10 +70,11 @@ pub enum TimingError {
 }
 
 impl Timing {
-    /// Refreshes every `refresh_seconds` plus a random delay of up to 10%. Drops a set after `stale_seconds_max`.
+    /// Creates settings that refresh the key set every `refresh_seconds` plus up to 10% of random jitter, and
+    /// drop it `stale_seconds_max` after the last successful fetch.
     ///
     /// # Errors
-    /// Fails if the interval is zero, or a set would be stale before it can be refreshed (AUTH-034).
+    /// Fails if the interval is zero, or a set would become stale before it could be refreshed (AUTH-034).
     pub fn new(refresh_seconds: u32, stale_seconds_max: u32) -> Result<Self, TimingError> {
         if refresh_seconds == 0 {
             return Err(TimingError::Refresh);
@@ -98,35 +101,35 @@ impl Timing {
         self.refresh_ms() / 10
     }
 
-    /// Returns `delay_max_ms * random / 2^32`, computed in two parts to avoid overflow.
+    /// Returns the refresh jitter, `delay_max_ms * random / 2^32`, computed in 128 bits to avoid overflow.
     fn delay_ms(self, random: u32) -> u64 {
         ((u128::from(self.delay_max_ms()) * u128::from(random)) >> u32::BITS) as u64
     }
 }
 
-/// Exclusive permission to fetch once. The holder must fetch and report the result.
+/// Exclusive permission to fetch the key set once. The holder must perform the fetch and report its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[must_use = "a fetch that nobody makes holds everybody up until the lease ends"]
 pub struct Lease(u64);
 
-/// Marks the arrival of a request, to tell which fetches began after it.
+/// A marker for the arrival of a request, used to tell which key set fetches started after it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Arrival {
     fetches_begun: u64,
 }
 
-/// A request's next step to get the keys.
+/// The next step that a request must take to obtain the signing keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Use these keys.
     Use(Rc<KeySet>),
     /// Use these keys, and fetch new ones in the background.
     UseAndFetch(Rc<KeySet>, Lease),
-    /// Fetch, report the result with `settle`, and ask again.
+    /// Fetch the key set, report the result with `settle`, and ask for the next step.
     Fetch(Lease),
     /// Another request is fetching, or an attempt is due soon. Ask again shortly.
     Wait,
-    /// There are no keys, and none will come soon.
+    /// The required keys are not available, and no fetch is due soon.
     Unavailable,
 }
 
@@ -135,16 +138,17 @@ pub enum Step {
 pub struct KeySource {
     timing: Timing,
     keys: Option<Fetched>,
-    /// The first set of this process, which the configuration publishes (CONF-068).
+    /// The first key set that this process fetched, which is published in the public configuration
+    /// (CONF-068).
     first: Option<Rc<KeySet>>,
-    /// Failed attempts since the last success.
+    /// The number of failed fetches since the last success.
     failures: u32,
-    /// When the last attempt ended, successful or not.
+    /// When the last fetch ended, whether or not it succeeded.
     last_attempt_ms: u64,
-    /// The earliest time for the next attempt.
+    /// The earliest time at which the next fetch may start.
     next_attempt_ms: u64,
-    /// The earliest time for the next fetch for an unknown key. Kept separate, so that made-up key ids cannot delay
-    /// regular refreshes.
+    /// The earliest time at which an unknown key id may trigger another fetch. Tracked separately so that
+    /// bogus key ids cannot delay regular refreshes.
     next_unknown_key_ms: u64,
     flight: Option<Flight>,
     leases: u64,
@@ -165,7 +169,7 @@ struct Flight {
 }
 
 impl KeySource {
-    /// A source that has fetched nothing yet.
+    /// Creates a source that has not fetched any keys yet.
     #[must_use]
     pub fn new(timing: Timing) -> Self {
         Self {
@@ -181,19 +185,20 @@ impl KeySource {
         }
     }
 
-    /// The keys of the first successful fetch, or `None` before it.
+    /// Returns the keys from the first successful fetch, or `None` if no fetch has succeeded yet.
     #[must_use]
     pub fn first_keys(&self) -> Option<&Rc<KeySet>> {
         self.first.as_ref()
     }
 
-    /// How many keys are in use.
+    /// Returns the number of keys in the cached set, or 0 if there is none.
     #[must_use]
     pub fn key_count(&self) -> usize {
         self.keys.as_ref().map_or(0, |fetched| fetched.keys.keys().len())
     }
 
-    /// Returns a request's next step at `now_ms`, in milliseconds since the Unix epoch.
+    /// Returns the next step for a request that needs the keys at `now_ms`, in milliseconds since the Unix
+    /// epoch.
     pub fn step(&mut self, now_ms: u64) -> Step {
         self.give_up_stale(now_ms);
         let Some(fetched) = self.keys.clone() else {
@@ -219,7 +224,7 @@ impl KeySource {
         }
     }
 
-    /// Marks a request that arrives now, for [`KeySource::step_for_key`].
+    /// Returns a marker for a request that arrives now, to pass to [`KeySource::step_for_key`].
     #[must_use]
     pub fn arrival(&self) -> Arrival {
         Arrival {
@@ -227,10 +232,11 @@ impl KeySource {
         }
     }
 
-    /// Like [`KeySource::step`], for a token that names the key `kid`.
+    /// Returns the next step like [`KeySource::step`], for a token that needs the key `kid`.
     ///
-    /// Returns a set without that key only if its fetch began after `arrival`. An older set proves nothing: the issuer may
-    /// have added the key since. While fetches fail, the step for an unknown key is [`Step::Unavailable`].
+    /// A set that lacks that key is returned only if its fetch started after `arrival`, because the issuer
+    /// may have added the key since an older set was fetched. While fetches are failing, the step for an
+    /// unknown key is [`Step::Unavailable`].
     pub fn step_for_key(&mut self, kid: &str, arrival: Arrival, now_ms: u64) -> Step {
         let step = self.step(now_ms);
         let is_conclusive = self.keys.as_ref().is_some_and(|fetched| {
@@ -262,10 +268,10 @@ impl KeySource {
         Step::Fetch(lease)
     }
 
-    /// Records the result of a fetch; `None` means failure. `random`, any number, staggers the refreshes of different
-    /// processes.
+    /// Records the result of a fetch, where `None` means failure. `random` can be any number, and staggers
+    /// the refreshes of different processes.
     ///
-    /// Ignores the result if the lease was already dropped as expired.
+    /// Ignores the result if the lease has already been dropped as expired.
     pub fn settle(&mut self, lease: Lease, fetched: Option<KeySet>, now_ms: u64, random: u32) {
         if self.flight.is_none_or(|flight| flight.lease != lease) {
             return;
@@ -310,7 +316,7 @@ impl KeySource {
         }
     }
 
-    /// Grants a lease if no fetch is running and an attempt is due.
+    /// Grants a lease if no fetch is in flight and an attempt is due.
     fn lease(&mut self, now_ms: u64) -> Option<Lease> {
         if let Some(flight) = self.flight {
             let lost_at_ms = flight.since_ms + LEASE_MS;
@@ -318,7 +324,7 @@ impl KeySource {
                 return None;
             }
             self.flight = None;
-            // Date the failure to the lease's expiry, which may be long ago.
+            // Backdate the failure to the lease's expiry, which may have been long ago.
             self.failed(lost_at_ms);
         }
         if now_ms < self.next_attempt_ms {

@@ -1,4 +1,4 @@
-//! Tests of when the key set is fetched.
+//! Tests when the key set is fetched.
 
 use super::*;
 use crate::{

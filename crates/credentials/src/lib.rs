@@ -1,9 +1,9 @@
 #![forbid(unsafe_code)]
 //! Authenticates callers by API key or JSON Web Token (AUTH sections 1 and 2).
 //!
-//! The crate does no I/O: its user supplies the time, fetches key sets and verifies signatures. A credential gives
-//! access to the API and is not tied to an inbox or a group. Errors, `Debug` output and statuses never show a token, an
-//! API key or a key set (AUTH-027).
+//! The crate does no I/O: the calling code supplies the time, fetches key sets and verifies signatures. A
+//! credential grants access to the API and is not tied to an inbox or a group. Errors, `Debug` output and
+//! statuses never reveal a token, an API key or a key set (AUTH-027).
 //!
 //! | module | purpose |
 //! | - | - |

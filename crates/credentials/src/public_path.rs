@@ -1,17 +1,18 @@
 //! The paths that never need a credential (AUTH-002, CONF-010).
 
-/// The path prefixes of public RPCs: health, and the configuration that a client reads first.
+/// The path prefixes of the public RPCs: health checks, and the configuration that a client reads before
+/// anything else.
 pub const PUBLIC_PREFIXES: [&str; 2] = ["/grpc.health.v1.", "/xmtp.backend.v1.ConfigurationService/"];
 
-/// Whether requests to this path skip authentication. Their `authorization` header is ignored.
+/// Returns whether requests to this path skip authentication. Their `authorization` header is ignored.
 #[must_use]
 pub fn is_public(path: &str) -> bool {
     PUBLIC_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }
 
-/// Whether an endpoint calls this path while it has no agent that the deployment serves: before it registers, or when
-/// it repeats its own retirement. An agent's proof is ignored there,
-/// and a deployment that accepts proofs alone asks for no credential.
+/// Returns whether an endpoint may need to call this path without an active agent: before it registers, or
+/// when it retries its own retirement. An agent's proof is ignored on these paths, and a deployment that
+/// accepts only proofs requires no credential for them.
 #[must_use]
 pub fn is_for_joining(path: &str) -> bool {
     matches!(

@@ -1,15 +1,16 @@
 //! The reasons for rejecting a credential (AUTH-014).
 
-/// Why authentication failed. The message reveals nothing else about the credential.
+/// The reason why authentication failed. The message reveals nothing else about the credential.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum Rejection {
     /// There is no `authorization` header.
     #[error("missing bearer token")]
     Missing,
-    /// The header has another scheme, or no token.
+    /// The `authorization` header has a scheme other than `Bearer`, or no token.
     #[error("authorization header is not a bearer token")]
     NotBearer,
-    /// The token is too long or not a JSON Web Token, or a verified claim has the wrong type.
+    /// The token is too long or is not a JSON Web Token, or its signature is valid but a claim has the wrong
+    /// type.
     #[error("token is not a supported JWT")]
     Malformed,
     /// The token is signed with an algorithm that is not accepted.
@@ -30,10 +31,10 @@ pub enum Rejection {
     /// The token's issuer is not allowed.
     #[error("token issuer is not allowed")]
     Issuer,
-    /// The caller is known and lacks a scope.
+    /// The token is valid but lacks a required scope.
     #[error("token is missing a required scope")]
     Scope,
-    /// The claim that says who the caller is has a value that the issuer has not verified.
+    /// The issuer has not verified the value of the claim that identifies the caller.
     #[error("token does not say that the user's address is verified")]
     Unverified,
 }
@@ -79,8 +80,9 @@ impl Rejection {
         }
     }
 
-    /// Whether the status is PERMISSION_DENIED: the caller is authenticated but not authorised. All other rejections
-    /// are UNAUTHENTICATED, after which a client retries once with a fresh credential.
+    /// Returns whether the status is PERMISSION_DENIED, meaning that the caller is authenticated but not
+    /// authorised. All other rejections are UNAUTHENTICATED, after which a client retries once with a fresh
+    /// credential.
     #[must_use]
     pub fn is_permission(self) -> bool {
         matches!(self, Self::Scope | Self::Unverified)

@@ -1,8 +1,8 @@
 //! Parses JSON Web Tokens in compact JWS form (RFC 7515, RFC 7519, AUTH-008).
 //!
-//! An [`UnverifiedToken`] is only parsed. A [`VerifiedToken`] has a valid signature, but its claims still need
-//! checking. Only the header's `alg` and `kid` select the key. `jwk`, `jku`, `x5c` and `x5u` are ignored, because they
-//! would let the sender supply a key.
+//! An [`UnverifiedToken`] has only been parsed. A [`VerifiedToken`] has a valid signature, but its claims
+//! still need checking. Only the header's `alg` and `kid` select the key. `jwk`, `jku`, `x5c` and `x5u` are
+//! ignored, because they would let the sender supply a key.
 
 use std::fmt;
 
@@ -20,7 +20,7 @@ use crate::{
 pub struct UnverifiedToken {
     algorithm: Algorithm,
     kid: Option<String>,
-    /// The header and the claims as they are signed, with the dot between them.
+    /// The signing input: the encoded header and claims, joined by a dot.
     signed: String,
     signature: Vec<u8>,
     claims: Object,
@@ -45,15 +45,15 @@ impl fmt::Debug for VerifiedToken {
 }
 
 impl UnverifiedToken {
-    /// Parses a token.
+    /// Parses a token in compact JWS form, without verifying it.
     ///
     /// # Errors
-    /// Returns the first that applies:
+    /// Returns the first of these that applies:
     ///
-    /// 1. [`Rejection::Malformed`] if it is not a compact JWS with a JSON header;
-    /// 2. [`Rejection::UnsupportedAlgorithm`];
-    /// 3. [`Rejection::Malformed`] for a bad `kid`, any `crit` (no extension is supported) or claims that are not a
-    ///    JSON object;
+    /// 1. [`Rejection::Malformed`] if the token is not a compact JWS with a JSON header.
+    /// 2. [`Rejection::UnsupportedAlgorithm`] if its `alg` is not accepted.
+    /// 3. [`Rejection::Malformed`] for an invalid `kid`, any `crit` (no extensions are supported), or claims
+    ///    that are not a JSON object.
     /// 4. [`Rejection::Untrusted`] if the signature is not base64url.
     pub fn parse(token: &str) -> Result<Self, Rejection> {
         let (signed, signature) = token.rsplit_once('.').ok_or(Rejection::Malformed)?;
@@ -102,7 +102,7 @@ impl UnverifiedToken {
         self.signed.as_bytes()
     }
 
-    /// The signature.
+    /// Returns the token's decoded signature.
     #[must_use]
     pub fn signature(&self) -> &[u8] {
         &self.signature
@@ -112,7 +112,7 @@ impl UnverifiedToken {
     /// [`crate::key_set::KeySet::select`].
     ///
     /// # Errors
-    /// [`Rejection::Untrusted`] if the signature is not valid.
+    /// Returns [`Rejection::Untrusted`] if `is_valid` is false.
     pub fn verified(self, is_valid: bool) -> Result<VerifiedToken, Rejection> {
         if is_valid {
             Ok(VerifiedToken { claims: self.claims })

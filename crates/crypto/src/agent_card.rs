@@ -1,8 +1,8 @@
-//! Issues and verifies agent cards. A card is the Registry's signed record of an agent's name and
+//! Issues and verifies agent cards. An agent card is the Registry's signed statement of an agent's name and
 //! key.
 //!
-//! An [`EncodedAgentCard`] is well formed but unverified. [`EncodedAgentCard::verify`] checks it against a trusted
-//! Registry key and returns an [`AgentCard`].
+//! An [`EncodedAgentCard`] is well formed but unverified. [`EncodedAgentCard::verify`] checks it against a
+//! trusted Registry key and returns an [`AgentCard`].
 
 use crate::{
     agent_name::AgentName,
@@ -19,22 +19,23 @@ use crate::{
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-/// The longest canonical text of an agent card, in bytes. The longest name gives about 950.
+/// The maximum length of an agent card's canonical JSON, in bytes. A card with the longest possible name
+/// takes about 950.
 pub const AGENT_CARD_BYTES_MAX: usize = 2_048;
 
-/// The name of a card in errors.
+/// The term for an agent card in error messages.
 const WHAT: &str = "agent card";
 
-/// The fields of a card.
+/// The fields of an agent card, which the Registry signs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgentCardClaims {
-    /// The agent.
+    /// The id of the agent that the card describes.
     pub agent_id: AgentId,
     /// The principal that the agent acts for.
     pub principal_id: PrincipalId,
     /// The agent's name, as used in addresses.
     pub agent_name: AgentName,
-    /// The key for verifying the agent's signatures and sealing bodies to it.
+    /// The key for verifying the agent's signatures and encrypting message bodies to it.
     pub public_key: PublicKey,
     /// When the Registry issued the card.
     pub issued_at: IssuedAt,
@@ -43,7 +44,8 @@ pub struct AgentCardClaims {
 }
 
 impl AgentCardClaims {
-    /// Encodes canonical JSON from a template: nothing needs escaping, and the members are sorted.
+    /// Encodes the claims as canonical JSON. A template is enough, because no value needs escaping and the
+    /// members are written in sorted order.
     fn encode(&self) -> Vec<u8> {
         format!(
             r#"{{"agentId":"{}","agentName":"{}","issuedAt":"{}","kind":"{AGENT_CARD_KIND}","principalId":"{}","publicKey":{{"crv":"Ed25519","kty":"OKP","x":"{}"}},"sharnessVersion":"{}"}}"#,
@@ -57,7 +59,7 @@ impl AgentCardClaims {
         .into_bytes()
     }
 
-    /// Accepts only the spelling that [`encode`](Self::encode) writes.
+    /// Parses the claims, accepting only the exact encoding that [`encode`](Self::encode) writes.
     fn parse(bytes: &[u8]) -> Result<Self, LayoutError> {
         let mut parser = LayoutParser::new(bytes);
         let agent_id = parser.value(r#"{"agentId":""#, str::parse)?;
@@ -82,7 +84,7 @@ impl AgentCardClaims {
     }
 }
 
-/// A well-formed card whose signature is not verified yet.
+/// A well-formed agent card whose signature has not been verified yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EncodedAgentCard {
     jws: EncodedJws,
@@ -90,7 +92,7 @@ pub struct EncodedAgentCard {
 }
 
 impl EncodedAgentCard {
-    /// Decodes a card.
+    /// Decodes an agent card without verifying its signature.
     ///
     /// # Errors
     ///
@@ -99,11 +101,12 @@ impl EncodedAgentCard {
         canonical_json::decode(bytes, Limits::identity(AGENT_CARD_BYTES_MAX))
     }
 
-    /// Decodes an array of cards. The caller limits the length of `bytes`.
+    /// Decodes a JSON array of agent cards without verifying their signatures. The caller must limit the
+    /// length of `bytes`.
     ///
     /// # Errors
     ///
-    /// Fails unless the bytes are the canonical JSON of an array of at least one card.
+    /// Fails unless the bytes are the canonical JSON of a non-empty array of cards.
     pub fn list_from_canonical_bytes(bytes: &[u8]) -> Result<Vec<Self>, CanonicalJsonError> {
         let malformed = |error: LayoutError| CanonicalJsonError::NotCanonical { offset: error.offset };
         let mut parser = LayoutParser::new(bytes);
@@ -131,17 +134,18 @@ impl EncodedAgentCard {
         self.jws.to_canonical_bytes()
     }
 
-    /// SHA-256 of the canonical text, the signature included.
+    /// Returns the SHA-256 digest of the card's canonical JSON, including its signature.
     pub fn digest(&self) -> AgentCardDigest {
         AgentCardDigest::from_bytes(self.jws.digest())
     }
 
-    /// The card's fields, not yet verified.
+    /// Returns the card's fields, which have not been verified.
     pub const fn unverified_claims(&self) -> &AgentCardClaims {
         &self.claims
     }
 
-    /// Verifies that a key of `registry` signed the card, and that its version is in `versions`.
+    /// Verifies that the card is signed by one of the keys in `registry`, and that its version is in
+    /// `versions`.
     ///
     /// # Errors
     ///
@@ -176,12 +180,13 @@ impl<'de> Deserialize<'de> for EncodedAgentCard {
     }
 }
 
-/// No trusted Registry key signed the card, or its version is not accepted.
+/// The error for an agent card that no trusted Registry key has signed, or whose version is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the agent card does not verify")]
 pub struct AgentCardVerificationError;
 
-/// A card signed by a trusted Registry key.
+/// An agent card (the Registry's statement of an agent's name and key) that is known to be signed by a
+/// trusted Registry key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AgentCard {
     encoded: EncodedAgentCard,
@@ -199,42 +204,42 @@ impl AgentCard {
         }
     }
 
-    /// The agent.
+    /// Returns the id of the agent that the card describes.
     pub const fn agent_id(&self) -> AgentId {
         self.encoded.claims.agent_id
     }
 
-    /// The principal that the agent acts for.
+    /// Returns the principal that the agent acts for.
     pub const fn principal_id(&self) -> PrincipalId {
         self.encoded.claims.principal_id
     }
 
-    /// The agent's name, as used in addresses.
+    /// Returns the agent's name, as used in addresses.
     pub const fn agent_name(&self) -> &AgentName {
         &self.encoded.claims.agent_name
     }
 
-    /// The key for verifying the agent's signatures and sealing bodies to it.
+    /// Returns the key for verifying the agent's signatures and encrypting message bodies to it.
     pub const fn public_key(&self) -> PublicKey {
         self.encoded.claims.public_key
     }
 
-    /// When the Registry issued the card.
+    /// Returns when the Registry issued the card.
     pub const fn issued_at(&self) -> IssuedAt {
         self.encoded.claims.issued_at
     }
 
-    /// The wire version the card is written in.
+    /// Returns the wire version that the card is written in.
     pub const fn version(&self) -> WireVersion {
         self.encoded.claims.version
     }
 
-    /// SHA-256 of the canonical text, the signature included.
+    /// Returns the SHA-256 digest of the card's canonical JSON, including its signature.
     pub const fn digest(&self) -> AgentCardDigest {
         self.digest
     }
 
-    /// The card's wire form.
+    /// Returns the card's wire form.
     pub const fn encoded(&self) -> &EncodedAgentCard {
         &self.encoded
     }

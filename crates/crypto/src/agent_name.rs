@@ -2,47 +2,48 @@
 
 use std::{fmt, str::FromStr};
 
-/// The shortest name, in characters.
+/// The minimum length of an agent name, in characters.
 pub const AGENT_NAME_LENGTH_MIN: usize = 3;
 
-/// The longest name, in characters.
+/// The maximum length of an agent name, in characters.
 pub const AGENT_NAME_LENGTH_MAX: usize = 32;
 
-/// A name matching `^[a-z0-9]+(-[a-z0-9]+)*$`, 3 to 32 characters. Input is never lowercased or normalised.
+/// An agent name of 3 to 32 characters that matches `^[a-z0-9]+(-[a-z0-9]+)*$`. Input is never lowercased or
+/// normalised.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AgentName(String);
 
 impl AgentName {
-    /// A name that this crate has built to match the pattern.
+    /// Wraps `text` without validating it. Use it only for names that this crate has built to be valid.
     pub(crate) const fn known_valid(text: String) -> Self {
         Self(text)
     }
 
-    /// The name's text.
+    /// Returns the name as a string slice.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 }
 
-/// Why a text is not a name.
+/// The reason why a string is not a valid agent name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AgentNameError {
-    /// Too short or too long.
+    /// The name is too short or too long.
     #[error("a name has {AGENT_NAME_LENGTH_MIN} to {AGENT_NAME_LENGTH_MAX} characters, not {characters}")]
     Length {
-        /// The actual length.
+        /// The name's actual length, in characters.
         characters: usize,
     },
-    /// A character other than `a` to `z`, `0` to `9` and `-`.
+    /// The name contains a character other than `a` to `z`, `0` to `9` and `-`.
     #[error("character {offset} of the name is not one of a-z, 0-9 and -")]
     Character {
-        /// The character's byte offset.
+        /// The byte offset of the invalid character.
         offset: usize,
     },
-    /// A hyphen at an end or next to another.
+    /// The name starts or ends with a hyphen, or has two hyphens in a row.
     #[error("the hyphen at {offset} does not stand between two letters or digits")]
     Hyphen {
-        /// The character's byte offset.
+        /// The byte offset of the misplaced hyphen.
         offset: usize,
     },
 }

@@ -1,7 +1,8 @@
-//! The token with which an endpoint proves its agent to a deployment (docs/decisions/0013-credentials-and-records.md).
+//! Signs and verifies agent proofs: the tokens with which an endpoint proves its agent's identity to a
+//! deployment (docs/decisions/0013-credentials-and-records.md).
 //!
-//! A proof is a compact JWS, signed with the agent's key. It contains the agent's card, so the Registry's public key is
-//! enough to check it.
+//! A proof is a compact JWS, signed with the agent's key. It contains the agent card, so the Registry's
+//! public key is enough to verify it.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,14 +11,15 @@ use crate::{
     canonical_json::{self, Limits},
 };
 
-/// The longest proof that is read, in bytes. Real proofs have less than half of that.
+/// The maximum length of an agent proof, in bytes. Real proofs are less than half as long.
 pub const PROOF_BYTES_MAX: usize = 4_096;
-/// How long a proof is valid, in seconds.
+/// How long an agent proof is valid, in seconds.
 pub const LIFETIME_SECONDS: u64 = 600;
-/// The tolerance for clocks that differ, in seconds.
+/// The tolerance for clock skew, in seconds.
 pub const LEEWAY_SECONDS: u64 = 60;
 
-/// `{"alg":"EdDSA","typ":"conclave-agent+jwt"}` in base64url, and a dot. No other signed text begins like this.
+/// The prefix of every proof: `{"alg":"EdDSA","typ":"conclave-agent+jwt"}` in base64url, followed by a dot.
+/// No other signed data starts with this prefix, which provides domain separation.
 const HEADER: &str = "eyJhbGciOiJFZERTQSIsInR5cCI6ImNvbmNsYXZlLWFnZW50K2p3dCJ9.";
 
 #[derive(Serialize, Deserialize)]
@@ -28,40 +30,41 @@ struct Claims {
     iat: u64,
 }
 
-/// Why a proof is refused.
+/// The reason why an agent proof was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProofError {
-    /// Its length, header or encoding is wrong.
+    /// The proof is too long, or has an invalid header or encoding.
     #[error("the agent's proof is malformed")]
     Malformed,
-    /// It names another deployment.
+    /// The proof is addressed to another deployment.
     #[error("the agent's proof is for another deployment")]
     Audience,
-    /// It has expired, is dated in the future, or is valid for too long.
+    /// The proof has expired, is dated in the future, or has too long a lifetime.
     #[error("the agent's proof is not valid at this time")]
     Time,
-    /// None of the Registry's keys signed its card.
+    /// The agent card in the proof is not signed by any of the Registry's keys.
     #[error("the card in the agent's proof is not from this Registry")]
     Card,
-    /// The card's key did not sign it.
+    /// The proof is not signed by the key in its agent card.
     #[error("the agent's proof has a wrong signature")]
     Signature,
 }
 
-/// What a verified proof shows.
+/// The identity that a verified agent proof establishes, and when the proof expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProvenAgent {
     /// The agent that signed the proof.
     pub agent: AgentId,
-    /// The user whose device the agent is, if it is one.
+    /// The user that the agent belongs to, if the agent is a user's device.
     pub user: Option<PrincipalId>,
-    /// The last second since the Unix epoch in which the proof is accepted.
+    /// The last time at which the proof is accepted, including leeway, in seconds since the Unix epoch.
     pub accepted_until_seconds: u64,
 }
 
-/// Signs a proof for the deployment whose identifier is `audience`, at `now_seconds` since the Unix epoch.
+/// Signs a proof of the agent's identity for the deployment whose identifier is `audience`, dated
+/// `now_seconds` since the Unix epoch.
 pub fn sign(key: &AgentKey, card: &EncodedAgentCard, audience: &str, now_seconds: u64) -> String {
-    // Written out, so that the client needs no serialiser for `Claims`.
+    // Build the JSON by hand so that the client does not need a serialiser for `Claims`.
     let mut claims = br#"{"aud":"#.to_vec();
     claims.extend_from_slice(&canonical_json::encode(audience));
     claims.extend_from_slice(br#","card":"#);
@@ -75,10 +78,12 @@ pub fn sign(key: &AgentKey, card: &EncodedAgentCard, audience: &str, now_seconds
     )
 }
 
-/// Verifies a proof for the deployment `audience`, whose Registry signs cards with one of `signers`.
+/// Verifies an agent proof for the deployment `audience`, whose Registry signs agent cards with one of
+/// `signers`.
 ///
 /// # Errors
-/// The first failed check, in the order of [`ProofError`]. The two signatures come last, because they cost most.
+/// Returns the first check that fails, in the order of the [`ProofError`] variants. The two signatures are
+/// checked last because they are the most expensive.
 pub fn verify(
     proof: &str,
     audience: &str,
@@ -108,7 +113,7 @@ pub fn verify(
     })
 }
 
-/// The card in a proof. Verifies nothing.
+/// Extracts the agent card from a proof without verifying either. Returns `None` if the proof is malformed.
 pub fn card_of(proof: &str) -> Option<EncodedAgentCard> {
     parse(proof).map(|(_, claims, _)| claims.card)
 }
@@ -136,7 +141,8 @@ mod tests {
         AgentKey::from_seed([seed; 32])
     }
 
-    /// A proof dated at second 1000. Its card names key 2.
+    /// Builds a proof dated at second 1000, whose agent card contains key 2. `registry` is the seed of the
+    /// key that signs the card, and `signer` the seed of the key that signs the proof.
     fn proof(registry: u8, signer: u8, audience: &str) -> String {
         let claims = AgentCardClaims {
             agent_id: AGENT,

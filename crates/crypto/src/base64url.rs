@@ -2,7 +2,7 @@
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 
-/// Encodes `n` bytes as `ceil(4 n / 3)` characters.
+/// Encodes `bytes` as unpadded base64url, in which `n` bytes take `ceil(4 n / 3)` characters.
 pub fn encode(bytes: &[u8]) -> String {
     URL_SAFE_NO_PAD.encode(bytes)
 }
@@ -13,22 +13,23 @@ pub const fn encoded_length(bytes: usize) -> usize {
     bytes / 3 * 4 + (bytes % 3 * 4).div_ceil(3)
 }
 
-/// Decodes `text`.
+/// Decodes `text` as strict, unpadded base64url.
 ///
 /// # Errors
 ///
-/// Fails on padding, whitespace, other characters outside the alphabet, an impossible length, or nonzero unused bits.
+/// Fails on padding, whitespace, other characters outside the alphabet, an impossible length, or nonzero
+/// unused bits.
 pub fn decode(text: &str) -> Result<Vec<u8>, Base64UrlError> {
     URL_SAFE_NO_PAD.decode(text).map_err(Base64UrlError::from)
 }
 
-/// Decodes exactly `N` bytes.
+/// Decodes `text` as the base64url encoding of exactly `N` bytes.
 ///
 /// # Errors
 ///
-/// As [`decode`], and for any other length.
+/// Fails in the same cases as [`decode`], or if `text` encodes any other number of bytes.
 pub fn decode_array<const N: usize>(text: &str) -> Result<[u8; N], Base64UrlError> {
-    // Check the length first, so that a long text is never decoded.
+    // Check the length first, so that oversized input is never decoded.
     if text.len() != encoded_length(N) {
         return Err(Base64UrlError::Length {
             characters: text.len(),
@@ -40,24 +41,24 @@ pub fn decode_array<const N: usize>(text: &str) -> Result<[u8; N], Base64UrlErro
     })
 }
 
-/// Why a text is not valid base64url of the expected length.
+/// The reason why a string is not valid base64url of the expected length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Base64UrlError {
-    /// A character outside the alphabet, such as `=` or whitespace.
+    /// The input contains a character outside the base64url alphabet, such as `=` or whitespace.
     #[error("byte {byte:#04x} at {offset} is not a base64url character")]
     Character {
-        /// The byte offset.
+        /// The offset of the invalid byte.
         offset: usize,
         /// The invalid byte.
         byte: u8,
     },
-    /// The length is impossible in base64url, or is not the expected one.
+    /// The input's length is impossible in base64url, or is not the expected length.
     #[error("{characters} characters are not the base64url of so many bytes")]
     Length {
-        /// The actual length.
+        /// The input's actual length.
         characters: usize,
     },
-    /// The last character has nonzero unused bits, or the text is padded.
+    /// The last character has nonzero unused bits, or the input is padded.
     #[error("the last base64url character carries unused bits")]
     UnusedBits,
 }

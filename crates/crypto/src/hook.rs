@@ -1,24 +1,26 @@
-//! The one place where tests can observe costly computations.
+//! The single point at which tests can observe expensive computations.
 //!
-//! In a shipped build, [`run`] only calls its closure. With the feature `test-support`, it also counts signatures, and
-//! the simulation can install a function that answers from a cache.
+//! In a production build, [`run`] just calls its closure. With the `test-support` feature it also counts
+//! signatures, and the simulation can install a hook that returns cached results.
 
-/// A pure computation, with every input that its result depends on. Not `Debug`: some inputs are secret.
+/// A description of a pure computation, including every input that its result depends on. Does not implement
+/// `Debug`, because some inputs are secret.
 #[derive(Clone, Copy)]
 pub enum Operation<'a> {
-    /// An Ed25519 signature: the signer's public key and the message.
+    /// Ed25519 signing. Holds the signer's public key and the message.
     Sign(&'a [u8; 32], &'a [u8]),
-    /// An Ed25519 verification: the public key, the message and the signature.
+    /// Ed25519 verification. Holds the public key, the message and the signature.
     Verify(&'a [u8; 32], &'a [u8], &'a [u8; 64]),
-    /// The X25519 public key of a secret.
+    /// Derivation of the X25519 public key for a secret.
     PublicKey(&'a [u8; 32]),
-    /// An X25519 key agreement: the own secret and the other side's public key.
+    /// X25519 key agreement. Holds the local secret and the peer's public key.
     SharedSecret(&'a [u8; 32], &'a [u8; 32]),
-    /// Decoding: the name of the decoder and the parts of its input.
+    /// A decoding step. Holds the decoder's name and its input slices.
     Decode(&'static str, &'a [&'a [u8]]),
 }
 
-/// Returns the result of `compute`, which carries out the operation.
+/// Calls `compute` to perform the operation and returns its result. Only test builds use the `Operation`
+/// argument.
 #[cfg(not(feature = "test-support"))]
 #[inline(always)]
 pub fn run<V>(_: Operation<'_>, compute: impl FnOnce() -> V) -> V {
@@ -33,7 +35,8 @@ mod test_support {
     use super::Operation;
     use std::{any::Any, cell::Cell, rc::Rc};
 
-    /// Returns the same value as the closure, with or without calling it.
+    /// A function that intercepts an operation. It must return the value that the closure would return, but
+    /// may skip the call, for example by using a cache.
     pub type Hook = fn(Operation<'_>, Box<dyn FnOnce() -> Rc<dyn Any> + '_>) -> Rc<dyn Any>;
 
     thread_local! {
@@ -42,12 +45,13 @@ mod test_support {
         static VERIFICATIONS: Cell<u64> = const { Cell::new(0) };
     }
 
-    /// Sends every later operation of this thread through `hook`.
+    /// Routes all subsequent operations on this thread through `hook`.
     pub fn install(hook: Hook) {
         HOOK.set(Some(hook));
     }
 
-    /// Returns the result of `compute`, which carries out the operation, or the installed hook's answer.
+    /// Performs `operation` by calling `compute`, or through the hook if one is installed. Counts signatures
+    /// and verifications either way.
     pub fn run<V: Clone + 'static>(operation: Operation<'_>, compute: impl FnOnce() -> V) -> V {
         match operation {
             Operation::Sign(..) => SIGNATURES.set(signatures() + 1),
@@ -59,12 +63,12 @@ mod test_support {
         Rc::unwrap_or_clone(result.expect("the hook returns the operation's result type"))
     }
 
-    /// How many signatures this thread made.
+    /// Returns the number of signatures created on this thread.
     pub fn signatures() -> u64 {
         SIGNATURES.get()
     }
 
-    /// How many signatures this thread was asked to verify.
+    /// Returns the number of signature verifications requested on this thread.
     pub fn verifications() -> u64 {
         VERIFICATIONS.get()
     }

@@ -1,15 +1,16 @@
-//! The topic on which an agent receives invitations. Its bytes show its owner, so the backend can guard it without
-//! looking anything up.
+//! The topic on which an agent receives invitations. The topic's bytes contain the agent's id, so the backend
+//! can control access to it without a lookup.
 
 use sha2::{Digest as _, Sha256};
 
 use crate::{AgentId, PrincipalId};
 
-/// The kind byte of a welcome topic, then the first 16 bytes of the SHA-256 of `conclave/v1/invitation-topic` and a
-/// zero byte. Another topic has this prefix with a probability of 2^-128.
+/// The prefix of every invitation topic: the kind byte for welcome topics, then the first 16 bytes of the
+/// SHA-256 of `conclave/v1/invitation-topic` followed by a zero byte. An unrelated topic has this prefix with
+/// probability 2^-128.
 const PREFIX: [u8; 17] = *b"\x01\xab\xd7\x87\x29\x66\x56\xdd\xd1\xb1\xbd\xf3\xeb\x3b\x50\x1a\x10";
 
-/// The invitation topic of `agent`, with its kind byte.
+/// Returns the invitation topic of `agent`, including the leading kind byte.
 pub fn of(agent: AgentId) -> [u8; 33] {
     let mut topic = [0; 33];
     topic[..PREFIX.len()].copy_from_slice(&PREFIX);
@@ -17,16 +18,17 @@ pub fn of(agent: AgentId) -> [u8; 33] {
     topic
 }
 
-/// The agent that owns `topic`, or `None` if it is not an invitation topic.
+/// Returns the agent that owns `topic`, or `None` if it is not an invitation topic.
 pub fn owner(topic: &[u8]) -> Option<AgentId> {
     let id = topic.strip_prefix(&PREFIX)?;
     id.try_into().ok().map(AgentId::from_bytes)
 }
 
-/// The topic by which a browser allows a push for the invitations of `user`, or of anybody (decision 0062).
+/// Returns the topic that a browser subscribes to in order to allow push notifications for invitations from
+/// `user`, or from anyone if `user` is `None` (decision 0062).
 ///
-/// It only names an entry of an allowlist, and gets no envelopes. `key` is the secret of the browser's subscription to
-/// its invitation topic, so nobody else can compute it.
+/// The topic only represents an allowlist entry and never receives envelopes. `key` is the secret of the
+/// browser's subscription to its invitation topic, so no one else can compute the result.
 pub fn allowing(key: &[u8; 42], user: Option<PrincipalId>) -> [u8; 33] {
     let mut hash = Sha256::new();
     hash.update(b"conclave/v1/allowed-inviter\0");

@@ -1,4 +1,4 @@
-//! Parses and formats a card's issue time: `YYYY-MM-DDTHH:mm:ssZ`, whole seconds, UTC.
+//! Parses and formats an agent card's issue time: `YYYY-MM-DDTHH:mm:ssZ`, in whole seconds and UTC.
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use std::{fmt, str::FromStr};
@@ -6,12 +6,12 @@ use std::{fmt, str::FromStr};
 /// The last second with a four-digit year: 9999-12-31T23:59:59Z.
 const UNIX_SECONDS_MAX: i64 = 253_402_300_799;
 
-/// A whole second in UTC, with a year of four digits.
+/// An agent card's issue time: a UTC timestamp with whole seconds and a four-digit year.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct IssuedAt(DateTime<Utc>);
 
 impl IssuedAt {
-    /// Converts seconds since the Unix epoch. Returns `None` after the year 9999.
+    /// Creates a timestamp from seconds since the Unix epoch. Returns `None` for times after the year 9999.
     pub fn from_unix_seconds(seconds: u64) -> Option<Self> {
         let unix_seconds = i64::try_from(seconds)
             .ok()
@@ -19,13 +19,13 @@ impl IssuedAt {
         DateTime::from_timestamp(unix_seconds, 0).map(Self)
     }
 
-    /// Seconds since the Unix epoch; negative before it.
+    /// Returns the number of seconds since the Unix epoch, which is negative for earlier times.
     pub const fn unix_seconds(self) -> i64 {
         self.0.timestamp()
     }
 }
 
-/// A text that is not a real instant in exactly the form `YYYY-MM-DDTHH:mm:ssZ`.
+/// The error returned when a string is not a valid date and time in exactly the form `YYYY-MM-DDTHH:mm:ssZ`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a whole second of UTC as YYYY-MM-DDTHH:mm:ssZ")]
 pub struct IssuedAtError;
@@ -35,7 +35,8 @@ impl FromStr for IssuedAt {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let parsed = DateTime::parse_from_rfc3339(text).map_err(|_| IssuedAtError)?;
-        // RFC 3339 also allows fractions, offsets, lower case and leap seconds. The comparison refuses them.
+        // RFC 3339 also allows fractional seconds, offsets, lower case and leap seconds. The round-trip
+        // comparison rejects them.
         DateTime::from_timestamp(parsed.timestamp(), 0)
             .map(Self)
             .filter(|instant| instant.to_string() == text)

@@ -1,5 +1,5 @@
-//! Signs and parses the General JWS format of agent cards and signed messages. It has exactly one
-//! signature and no unprotected header. Payload and header are canonical JSON.
+//! Signs and parses the General JWS format used by agent cards and signed messages. Each JWS has exactly one
+//! signature and no unprotected header, and its payload and header are canonical JSON.
 
 use crate::{
     base64url,
@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize, Serializer};
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 
-/// The algorithm name of RFC 9864.
+/// The JWS `alg` value, as defined by RFC 9864.
 const ALGORITHM: &str = "Ed25519";
 
-/// A well-formed JWS whose signature is not verified yet.
+/// A well-formed JWS whose signature has not been verified yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct EncodedJws {
     payload: String,
@@ -47,7 +47,7 @@ impl<'a> JwsTexts<'a> {
         Ok(texts)
     }
 
-    /// Consumes one canonical JWS.
+    /// Consumes one canonical JWS from `parser`.
     pub(crate) fn take(parser: &mut LayoutParser<'a>) -> Result<Self, LayoutError> {
         let payload = parser.text(r#"{"payload":""#)?.into();
         let protected = parser.text(r#","signatures":[{"protected":""#)?.into();
@@ -57,7 +57,7 @@ impl<'a> JwsTexts<'a> {
         Ok(Self { payload, signatures })
     }
 
-    /// The payload, the protected header and the signature.
+    /// Returns the encoded payload, protected header and signature, in that order.
     pub(crate) fn parts(&self) -> [&[u8]; 3] {
         [
             self.payload.as_bytes(),
@@ -68,7 +68,8 @@ impl<'a> JwsTexts<'a> {
 }
 
 impl EncodedJws {
-    /// Validates the strings and returns the JWS and its decoded payload. `what` names the artifact in errors.
+    /// Validates `texts` and returns the JWS and its decoded payload. `what` names the kind of artifact in
+    /// error messages.
     pub(crate) fn parse(
         what: &'static str,
         typ: &str,
@@ -106,7 +107,8 @@ impl EncodedJws {
         })
     }
 
-    /// Builds the JWS that names `key`. `sign` gets the texts of the protected header and of the payload.
+    /// Builds a JWS whose header identifies `key`. `sign` receives the encoded protected header and payload,
+    /// and returns the signature.
     pub(crate) fn new(
         key: &PublicKey,
         typ: &str,
@@ -125,12 +127,12 @@ impl EncodedJws {
         }
     }
 
-    /// Whether the header names `key` and the signature is that key's.
+    /// Returns whether the header identifies `key` and the signature verifies under it.
     pub(crate) fn is_signed_by(&self, key: &PublicKey) -> bool {
         self.names(key) && key.verify(self.signed_text().as_bytes(), &self.signature).is_ok()
     }
 
-    /// Whether the header names `key`.
+    /// Returns whether the header's `kid` identifies `key`.
     fn names(&self, key: &PublicKey) -> bool {
         self.key_id == key.thumbprint_uri()
     }
@@ -144,7 +146,8 @@ impl EncodedJws {
         &self.signature
     }
 
-    /// Encodes canonical JSON from a template: base64url needs no escapes, and the members are sorted.
+    /// Encodes the JWS as canonical JSON. A fixed template with sorted members is enough, because base64url
+    /// needs no escaping.
     pub(crate) fn to_canonical_bytes(&self) -> Vec<u8> {
         format!(
             r#"{{"payload":"{}","signatures":[{{"protected":"{}","signature":"{}"}}]}}"#,
@@ -155,7 +158,7 @@ impl EncodedJws {
         .into_bytes()
     }
 
-    /// SHA-256 of the canonical text.
+    /// Returns the SHA-256 of the JWS's canonical JSON.
     pub(crate) fn digest(&self) -> [u8; 32] {
         Sha256::digest(self.to_canonical_bytes()).into()
     }
@@ -196,7 +199,8 @@ mod tests {
 
     const TYP: &str = "application/example+jws";
 
-    /// Decodes with the general canonical JSON decoder, the reference for these tests.
+    /// Decodes `bytes` with the general-purpose canonical JSON decoder, which these tests use as the
+    /// reference implementation.
     fn decoded(bytes: &[u8]) -> Option<Value> {
         canonical_json::decode(bytes, Limits::identity(bytes.len())).ok()
     }

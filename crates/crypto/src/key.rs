@@ -1,5 +1,5 @@
-//! Ed25519 keys and signatures under the strict profile, and the JWKs, thumbprints and X25519
-//! keys derived from them. Start at `PublicKey::verify`.
+//! Ed25519 keys and signatures under the specification's strict validation profile, and the JWKs, thumbprints
+//! and X25519 keys derived from them. Start at `PublicKey::verify`.
 
 use crate::{
     base64url, canonical_json,
@@ -16,16 +16,18 @@ use zeroize::Zeroizing;
 /// The prefix of a key identifier (RFC 9278).
 pub const THUMBPRINT_URI_PREFIX: &str = "urn:ietf:params:oauth:jwk-thumbprint:sha-256:";
 
-/// The length of the canonical text of every public JWK, in bytes.
+/// The length in bytes of a public JWK's canonical JSON, which is the same for every key.
 const PUBLIC_JWK_BYTES_MAX: usize = 79;
 
-/// Whether `text` has the form of a key's identifier: the prefix and the base64url of 32 bytes.
+/// Returns whether `text` is a well-formed key identifier: the thumbprint URI prefix followed by 32 bytes in
+/// base64url.
 pub(crate) fn is_thumbprint_uri(text: &str) -> bool {
     text.strip_prefix(THUMBPRINT_URI_PREFIX)
         .is_some_and(|digest| base64url::decode_array::<32>(digest).is_ok())
 }
 
-/// Encodings of the points whose order divides 8, with the sign bit cleared. Includes the two unreduced ones.
+/// The encodings of the points whose order divides 8, with the sign bit cleared. Includes the two unreduced
+/// encodings.
 const SMALL_ORDER: [[u8; 32]; 7] = [
     [0; 32],
     little_endian_edge(0x01, 0x00),
@@ -50,7 +52,7 @@ const fn little_endian_edge(first: u8, rest: u8) -> [u8; 32] {
     bytes
 }
 
-/// Whether `y`, the sign bit aside, is below `2^255 - 19`.
+/// Returns whether the `y` coordinate of an encoded point, ignoring the sign bit, is below `2^255 - 19`.
 fn has_canonical_y(bytes: &[u8; 32]) -> bool {
     let greatest = bytes[31] & 0x7f == 0x7f && bytes[1..31].iter().all(|byte| *byte == 0xff);
     !(greatest && bytes[0] >= 0xed)
@@ -61,14 +63,15 @@ fn without_sign(mut bytes: [u8; 32]) -> [u8; 32] {
     bytes
 }
 
-/// An encoded Ed25519 public key that the strict profile accepts.
+/// An encoded Ed25519 public key that passes strict validation: its encoding is reduced and it does not have
+/// small order.
 ///
-/// Whether it is a curve point is checked only on use. A card may contain a key that is not; then verifying and sealing
-/// with it always fail.
+/// Whether the key is a point on the curve is checked only when it is used. An agent card may contain an
+/// off-curve key, in which case verifying and sealing with that key always fail.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PublicKey([u8; 32]);
 
-/// Why the strict profile rejects a public key.
+/// The reason that a public key fails strict validation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PublicKeyError {
     /// The `y` coordinate is not reduced.
@@ -95,17 +98,17 @@ impl PublicKey {
         Ok(Self(bytes))
     }
 
-    /// The 32 bytes.
+    /// Returns the key's 32-byte encoding.
     pub const fn as_bytes(&self) -> &[u8; 32] {
         &self.0
     }
 
-    /// The key as a JWK.
+    /// Returns the key as a JWK.
     pub const fn jwk(self) -> PublicJwk {
         PublicJwk(self)
     }
 
-    /// SHA-256 of the canonical JWK (RFC 7638).
+    /// Returns the key's thumbprint: the SHA-256 of its canonical JWK (RFC 7638).
     pub fn thumbprint(&self) -> [u8; 32] {
         Sha256::digest(self.jwk().to_canonical_bytes()).into()
     }
@@ -117,8 +120,9 @@ impl PublicKey {
 
     /// Verifies `signature` over `message` with the cofactorless equation.
     ///
-    /// `ed25519-dalek` encodes `[S]B - [k]A` and compares the bytes with `R` (RFC 8032, section 5.1.7), so `R` must be canonical. `R` may
-    /// have small order, as the profile allows. [`PublicKey::from_bytes`] has rejected unreduced and small-order keys.
+    /// `ed25519-dalek` encodes `[S]B - [k]A` and compares the bytes with `R` (RFC 8032, section 5.1.7), so
+    /// `R` must be canonical. The specification's strict profile allows `R` to have small order.
+    /// [`PublicKey::from_bytes`] has already rejected unreduced and small-order keys.
     ///
     /// # Errors
     ///
@@ -126,16 +130,18 @@ impl PublicKey {
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), SignatureVerificationError> {
         hook::run(Operation::Verify(&self.0, message, &signature.0), || {
             let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-            // Not `verify_strict`: it rejects an `R` of small order, which the profile allows.
+            // `verify_strict` is unsuitable because it rejects a small-order `R`, which the specification
+            // allows.
             VerifyingKey::from_bytes(&self.0)
                 .and_then(|key| key.verify(message, &signature))
                 .map_err(|_| SignatureVerificationError)
         })
     }
 
-    /// Returns the X25519 key for sealing (the point's `u` coordinate), or `None` if the key is not a curve point.
+    /// Returns the X25519 key for sealing (the point's `u` coordinate), or `None` if the key is not a curve
+    /// point.
     ///
-    /// A key and its negation give the same X25519 key.
+    /// A key and its negation map to the same X25519 key.
     pub fn x25519(&self) -> Option<[u8; 32]> {
         hook::run(Operation::Decode("X25519 key", &[&self.0]), || {
             Some(self.point_without_sign()?.to_montgomery().to_bytes())
@@ -146,7 +152,8 @@ impl PublicKey {
         CompressedEdwardsY(without_sign(self.0)).decompress()
     }
 
-    /// Returns the X25519 agreement of `secret` with [`PublicKey::x25519`], or `None` if the key is not a curve point.
+    /// Returns the X25519 shared secret of `secret` and [`PublicKey::x25519`], or `None` if the key is not a
+    /// curve point.
     pub fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
         match recipient_tables::on_use(&self.0, || self.point_without_sign()) {
             Some(table) => table.shared_secret(secret),
@@ -161,22 +168,23 @@ impl fmt::Debug for PublicKey {
     }
 }
 
-/// A public key in its JSON form: exactly `crv` = `Ed25519`, `kty` = `OKP` and `x` (RFC 8037).
+/// A public key as a JWK (RFC 8037), with exactly the members `crv` (`Ed25519`), `kty` (`OKP`) and `x`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PublicJwk(PublicKey);
 
 impl PublicJwk {
-    /// The public key.
+    /// Returns the underlying public key.
     pub const fn public_key(self) -> PublicKey {
         self.0
     }
 
-    /// The key's identifier.
+    /// Returns the key's identifier, used as `kid` in JWS headers.
     pub fn thumbprint_uri(&self) -> String {
         self.0.thumbprint_uri()
     }
 
-    /// Encodes canonical JSON from a template: nothing needs escaping, and the members are sorted.
+    /// Encodes the JWK as canonical JSON. A fixed template with sorted members is enough, because nothing
+    /// needs escaping.
     pub fn to_canonical_bytes(&self) -> Vec<u8> {
         let x = base64url::encode(self.0.as_bytes());
         format!(r#"{{"crv":"Ed25519","kty":"OKP","x":"{x}"}}"#).into_bytes()
@@ -186,7 +194,7 @@ impl PublicJwk {
     ///
     /// # Errors
     ///
-    /// Fails unless the bytes are the canonical JSON of a key that the strict profile accepts.
+    /// Fails unless `bytes` is the canonical JSON of a key that passes strict validation.
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, canonical_json::CanonicalJsonError> {
         canonical_json::decode(bytes, canonical_json::Limits::identity(PUBLIC_JWK_BYTES_MAX))
     }
@@ -198,7 +206,7 @@ impl From<PublicKey> for PublicJwk {
     }
 }
 
-/// The members of a JWK, not yet checked.
+/// The members of a JWK, before validation.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct JwkMembers {
@@ -227,11 +235,12 @@ impl<'de> Deserialize<'de> for PublicJwk {
     }
 }
 
-/// An encoded Ed25519 signature that the strict profile accepts: `R` reduced, `S` below the group order.
+/// An encoded Ed25519 signature that passes strict validation: `R` is reduced and `S` is below the group
+/// order.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Signature([u8; 64]);
 
-/// Why the strict profile rejects a signature's encoding.
+/// The reason that a signature's encoding fails strict validation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SignatureEncodingError {
     /// The `y` coordinate of `R` is not reduced.
@@ -262,7 +271,7 @@ impl Signature {
         Ok(Self(bytes))
     }
 
-    /// The 64 bytes.
+    /// Returns the signature's 64-byte encoding.
     pub const fn as_bytes(&self) -> &[u8; 64] {
         &self.0
     }
@@ -274,7 +283,7 @@ impl fmt::Debug for Signature {
     }
 }
 
-/// A signature that does not verify.
+/// The error returned when a signature does not verify.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the signature is not this key's over this message")]
 pub struct SignatureVerificationError;
@@ -291,7 +300,8 @@ impl AgentKey {
     ///
     /// # Panics
     ///
-    /// Never: a seed's public point has the large prime order and a reduced encoding.
+    /// Never panics in practice, because a public point derived from a seed always has large prime order and
+    /// a reduced encoding.
     pub fn from_seed(seed: [u8; 32]) -> Self {
         let seed = Zeroizing::new(seed);
         let signing = SigningKey::from_bytes(&seed);
@@ -300,12 +310,12 @@ impl AgentKey {
         Self { signing, public }
     }
 
-    /// The public key.
+    /// Returns the corresponding public key.
     pub const fn public_key(&self) -> PublicKey {
         self.public
     }
 
-    /// Signs `message`; the same message always gives the same signature.
+    /// Signs `message`. Signatures are deterministic.
     pub fn sign(&self, message: &[u8]) -> Signature {
         hook::run(Operation::Sign(self.public.as_bytes(), message), || {
             Signature(self.signing.sign(message).to_bytes())

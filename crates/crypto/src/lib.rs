@@ -1,10 +1,10 @@
 #![forbid(unsafe_code)]
-//! Layer 1 of a conversation: canonical JSON, identifiers, agent cards, signed messages and sealed bodies.
-//! The formats, and the strict profile of Ed25519, are those of Social Harness (`docs/specifications.md`).
+//! The lowest layer of the conversation protocol (layer 1): canonical JSON, identifiers, agent cards, signed
+//! messages and sealed bodies. The formats and the strict Ed25519 profile follow the Social Harness
+//! specification (`docs/specifications.md`).
 //!
-//! The crate has no I/O or clock, and the caller supplies [`Randomness`]. Untrusted bytes
-//! are parsed into an unverified `Encoded…` value. Only verification turns it into an
-//! [`AgentCard`] or a [`SignedMessage`].
+//! The crate has no I/O or clock, and the caller supplies [`Randomness`]. Untrusted bytes are parsed into an
+//! unverified `Encoded…` value. Only verification turns it into an [`AgentCard`] or a [`SignedMessage`].
 //!
 //! | module | purpose |
 //! | - | - |
@@ -13,20 +13,20 @@
 //! | [`base64url`] | strict base64url encoding and decoding |
 //! | [`identifiers`] | nominal identifiers (`agt_…`), and the macro that declares more of them |
 //! | [`agent_name`], [`issued_at`], [`wire_version`] | the other scalar values |
-//! | [`key`] | Ed25519 under the strict profile, JWK, thumbprints, the X25519 keys derived from them |
-//! | [`agent_card`], [`signed_message`] | the two signed artifacts, on the shared `jws` shape |
-//! | [`x25519`] | key agreement; `recipient_tables` makes it faster for busy recipients |
-//! | [`chacha`] | the cipher of private topics and invitations |
+//! | [`key`] | strict Ed25519 keys, JWKs, thumbprints and derived X25519 keys |
+//! | [`agent_card`], [`signed_message`] | the two signed artifacts, which share the `jws` format |
+//! | [`x25519`] | key agreement; `recipient_tables` speeds it up for frequent recipients |
+//! | [`chacha`] | the cipher for private topics and invitations |
 //! | [`sealed_body`] | a body encrypted to the recipients of one message |
 //! | [`registration`] | the request that an agent signs to register |
-//! | [`user`] | user ids, and the cards of a user's devices |
-//! | [`agent_proof`] | the token with which an endpoint proves its agent to a deployment |
+//! | [`user`] | user ids, and the agent cards of a user's devices |
+//! | [`agent_proof`] | the token that authenticates an agent to a deployment |
 //! | [`invitation_topic`] | the topic on which an agent receives invitations |
-//! | [`registry_keys`] | the keys that may sign cards, and their rotation |
-//! | [`timestamp`] | the Registry's signature over a hash and its clock |
+//! | [`registry_keys`] | the keys that may sign agent cards, and their rotation |
+//! | [`timestamp`] | the Registry's signature over a hash and the current time |
 //! | [`randomness`] | the source of random bytes |
-//! | [`sort`] | sorting that adds little to the client's download |
-//! | [`hook`] | lets tests count or cache costly computations |
+//! | [`sort`] | sorting that adds little to the client's download size |
+//! | [`hook`] | lets tests count or cache expensive computations |
 
 pub mod agent_card;
 pub mod agent_name;

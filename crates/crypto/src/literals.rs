@@ -1,8 +1,10 @@
-//! String constants that the wire version defines, rather than a standard.
+//! String constants defined by Conclave's wire format rather than by a standard.
 //!
-//! These belong to version 2026.1021.3. They are signed and hashed, so changing one invalidates every card and record.
+//! These values belong to wire version 2026.1021.3. They are signed and hashed, so changing any of them
+//! invalidates every agent card and record.
 
-/// The member that names the wire version, in cards, messages and every value of a conversation.
+/// The name of the JSON member that holds the wire version in agent cards, signed messages and every value of
+/// the conversation protocol.
 pub const VERSION_MEMBER: &str = "sharnessVersion";
 
 /// JWS `typ` of an agent card.
@@ -11,13 +13,13 @@ pub const AGENT_CARD_TYP: &str = "application/vnd.sharness.agent-card+jws";
 /// JWS `typ` of a signed message.
 pub const SIGNED_MESSAGE_TYP: &str = "application/vnd.sharness.signed-message+jws";
 
-/// Protected member of a sealed body: the commitment to its salted plaintext.
+/// The protected header member of a sealed body that holds the commitment to the salted plaintext.
 pub const SEALED_BODY_COMMITMENT_MEMBER: &str = "org.social-harness/commitment";
 
-/// Protected member of a sealed body: the message it was sealed for.
+/// The protected header member of a sealed body that holds the id of the message it was sealed for.
 pub const SEALED_BODY_MESSAGE_ID_MEMBER: &str = "org.social-harness/message-id";
 
-/// Protected member of a sealed body: the agent that sealed it.
+/// The protected header member of a sealed body that holds the id of the agent that sealed it.
 pub const SEALED_BODY_SENDER_MEMBER: &str = "org.social-harness/sender";
 
 /// `kind` of an agent card's payload.

@@ -1,8 +1,8 @@
 //! The trait for sources of random bytes. The browser, the Worker and the tests each supply their own.
 
-/// A source of bytes that nobody can predict.
+/// A source of cryptographically secure random bytes.
 pub trait Randomness {
-    /// Overwrites all of `bytes`.
+    /// Fills all of `bytes` with random data.
     fn fill(&mut self, bytes: &mut [u8]);
 }
 
@@ -25,7 +25,8 @@ pub fn random_array<const N: usize>(randomness: &mut (impl Randomness + ?Sized))
     bytes
 }
 
-/// A deterministic source: SHA-256 of a seed and a counter. Predictable, so only for tests and the simulation.
+/// A deterministic source of bytes, computed as the SHA-256 of a seed and a counter. Its output is
+/// predictable, so use it only in tests and the simulation.
 #[cfg(any(test, feature = "test-support"))]
 #[derive(Clone, Debug)]
 pub struct SeededRandomness {

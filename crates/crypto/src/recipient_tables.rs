@@ -1,21 +1,25 @@
-//! Keeps a precomputed table for each busy recipient. With it, a key agreement takes a third of the time.
+//! Caches a precomputed multiplication table for each frequently used recipient key, which cuts the time of a
+//! key agreement to a third.
 //!
-//! A member seals about four messages to every member for each post. `curve25519-dalek` builds the tables and multiplies with
-//! them, in constant time. This file only decides which keys get one. It stores no secret, and verifies no signature.
+//! For each post, a member seals about four messages to every member. `curve25519-dalek` builds the tables
+//! and multiplies with them in constant time; this module only decides which keys get a table. It stores no
+//! secrets and verifies no signatures.
 
 use crate::x25519;
 use curve25519_dalek::{EdwardsPoint, edwards::EdwardsBasepointTable, traits::BasepointTable};
 use std::{cell::RefCell, rc::Rc};
 use zeroize::Zeroizing;
 
-/// The capacity of the LRU cache. A table takes 30 KiB. A larger group, or a broadcast, evicts its keys before they get a table.
+/// The capacity of the LRU cache, in keys. Each table takes 30 KiB. In a larger group or broadcast, keys are
+/// evicted before they qualify for a table.
 const KEYS_MAX: usize = 16;
 
-/// Building a table costs as much as about 25 agreements, so a key must first show that it is busy.
+/// The number of times a key must be used before it gets a table. Building a table costs about as much as 25
+/// key agreements, so it only pays off for frequently used keys.
 const USES_BEFORE_TABLE: u32 = 64;
 
 thread_local! {
-    /// The least recently used key is first.
+    /// The cached recipient keys and their usage, least recently used first.
     static KEYS: RefCell<Vec<([u8; 32], Usage)>> = const { RefCell::new(Vec::new()) };
 }
 
@@ -25,7 +29,7 @@ enum Usage {
     Busy(Rc<Table>),
 }
 
-/// The multiples of one recipient's key.
+/// Precomputed multiples of one recipient's public key.
 pub(crate) struct Table {
     /// The recipient's X25519 key.
     public: [u8; 32],
@@ -40,7 +44,8 @@ impl Table {
         }
     }
 
-    /// Returns the same as [`x25519::shared_secret`] with the recipient's X25519 key.
+    /// Computes the shared secret using the table. Equivalent to calling [`x25519::shared_secret`] with the
+    /// recipient's X25519 key.
     pub(crate) fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
         x25519::agree(secret, &self.public, || {
             self.multiples.mul_base_clamped(*secret).to_montgomery()
@@ -48,7 +53,8 @@ impl Table {
     }
 }
 
-/// Counts a use of `key`, and returns its table if it is busy. `point` decodes the key.
+/// Records a use of `key`, and returns its table if the key has been used often enough to have one. `point`
+/// is called to decode the key when the table is built.
 pub(crate) fn on_use(key: &[u8; 32], point: impl FnOnce() -> Option<EdwardsPoint>) -> Option<Rc<Table>> {
     KEYS.with_borrow_mut(|keys| {
         let index = keys.iter().position(|(known, _)| known == key);
@@ -75,7 +81,7 @@ mod tests {
     use crate::key::PublicKey;
     use curve25519_dalek::constants::{ED25519_BASEPOINT_POINT, EIGHT_TORSION};
 
-    /// Uses `keys` different keys in turn, `rounds` times. Returns how many tables were built.
+    /// Cycles through `keys` distinct keys `rounds` times, and returns the number of tables built.
     fn tables_built(keys: usize, rounds: u32) -> usize {
         let mut built = 0;
         for key in (0..rounds).flat_map(|_| (0..=u8::MAX).take(keys)) {

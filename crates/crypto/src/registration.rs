@@ -12,7 +12,7 @@ use serde_json::json;
 /// The fields that an agent signs to register. The Registry also compares them to recognise retries.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegistrationRequest {
-    /// Identifies the request, so that a retry gets the same answer.
+    /// The idempotency key, which lets a retry receive the same response.
     pub operation_id: OperationId,
     /// The requested name.
     pub agent_name: AgentName,
@@ -22,17 +22,19 @@ pub struct RegistrationRequest {
     pub public_key: PublicKey,
 }
 
-/// The principal of an agent that names none: sixteen zero bytes.
+/// The principal id of an agent that does not specify one: sixteen zero bytes.
 pub const PRINCIPAL_ID_DEFAULT: PrincipalId = PrincipalId::from_bytes([0; 16]);
 
 impl RegistrationRequest {
-    /// The canonical request: the canonical JSON of the closed object
+    /// Encodes the request as a canonical JSON object with exactly these members, shown here with an added
+    /// line break:
     ///
     /// ```json
-    /// {"agentName":"…","operationId":"opn_…","principalId":"prn_…","publicKey":{"crv":"Ed25519","kty":"OKP","x":"…"}}
+    /// {"agentName":"…","operationId":"opn_…","principalId":"prn_…",
+    /// "publicKey":{"crv":"Ed25519","kty":"OKP","x":"…"}}
     /// ```
     ///
-    /// `principalId` is always present: an absent one is [`PRINCIPAL_ID_DEFAULT`].
+    /// `principalId` is always present. A request without a principal uses [`PRINCIPAL_ID_DEFAULT`].
     pub fn to_canonical_bytes(&self) -> Vec<u8> {
         canonical_json::encode(&json!({
             "operationId": self.operation_id,
@@ -42,12 +44,12 @@ impl RegistrationRequest {
         }))
     }
 
-    /// The proof of possession: `key`'s signature over [`registration_preimage`].
+    /// Returns the proof of possession: `key`'s signature over [`registration_preimage`].
     pub fn prove(&self, key: &AgentKey) -> Signature {
         key.sign(&registration_preimage(self))
     }
 
-    /// Whether `proof` was made with the submitted key for exactly this request.
+    /// Returns whether `proof` is the submitted key's signature over exactly this request.
     pub fn is_proven_by(&self, proof: &Signature) -> bool {
         self.public_key
             .verify(&registration_preimage(self), proof)

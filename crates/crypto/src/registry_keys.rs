@@ -1,23 +1,27 @@
-//! The keys that may sign agent cards: the Registry's first key, and each key that an earlier one has signed.
+//! The keys that may sign agent cards: the Registry's first key, and every key signed by an earlier trusted
+//! key.
 //!
-//! The first key identifies a Registry for ever. A retired key stays trusted, because its cards are hashed into
-//! conversations and cannot be issued again. See `docs/decisions/0029-names-and-key-rotation.md`.
+//! The first key permanently identifies a Registry. A retired key stays trusted, because the cards it signed
+//! are hashed into conversations and cannot be reissued. See `docs/decisions/0029-names-and-key-rotation.md`.
 
 use crate::key::{AgentKey, PublicKey, Signature};
 
 /// The length of a [`Rotation`], in bytes.
 pub const ROTATION_BYTES: usize = 128;
 
-/// The most rotations of one Registry.
+/// The maximum number of key rotations for one Registry.
 pub const ROTATIONS_MAX: usize = 64;
 
-/// How long a new key is published before it signs cards, in seconds. Keys fetched more recently verify every card.
+/// The delay in seconds between publishing a new key and using it to sign agent cards. A key set fetched
+/// within this period can therefore verify every card.
 pub const ROTATION_NOTICE_SECONDS: u32 = 600;
 
-/// Precedes the two keys in the signed text. No JWS signing input starts like this.
+/// The domain separator that precedes the two keys in a rotation's signed bytes. No JWS signing input can
+/// start with it.
 const DOMAIN: &[u8] = b"conclave/registry/v1/rotate\0";
 
-/// The old key (32 bytes), the new key (32 bytes), and the old key's signature over both.
+/// An encoded key rotation: the old key (32 bytes), the new key (32 bytes), and the old key's signature over
+/// both.
 pub type Rotation = [u8; ROTATION_BYTES];
 
 /// Signs `new` as the successor of `old`.
@@ -30,9 +34,9 @@ pub fn sign_rotation(old: &AgentKey, new: &PublicKey) -> Rotation {
     rotation
 }
 
-/// One key or several that are trusted to sign agent cards.
+/// A set of one or more keys that are trusted to sign agent cards.
 pub trait TrustedKeys {
-    /// The keys, oldest first.
+    /// Returns the trusted keys, oldest first.
     fn keys(&self) -> &[PublicKey];
 }
 
@@ -48,16 +52,16 @@ impl TrustedKeys for Vec<PublicKey> {
     }
 }
 
-/// Why a rotation is not accepted.
+/// The reason that a key rotation was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RotationError {
     /// The bytes are not two keys and a signature.
     #[error("a key rotation is malformed")]
     Malformed,
-    /// The old key is unknown, or the signature is not its signature.
+    /// The old key is not trusted, or the signature does not verify under it.
     #[error("a key rotation is not signed by a trusted key")]
     Untrusted,
-    /// There are [`ROTATIONS_MAX`] rotations already.
+    /// The limit of [`ROTATIONS_MAX`] rotations has already been reached.
     #[error("there are too many key rotations")]
     TooMany,
 }
@@ -65,7 +69,7 @@ pub enum RotationError {
 /// A Registry's first key, and the verified rotations that follow from it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegistryKeys {
-    /// Never empty.
+    /// The trusted keys, oldest first. Never empty.
     keys: Vec<PublicKey>,
     rotations: Vec<u8>,
 }
@@ -86,27 +90,30 @@ impl TrustedKeys for RegistryKeys {
 }
 
 impl RegistryKeys {
-    /// The key that identifies the Registry.
+    /// Returns the Registry's first key, which identifies it.
     pub fn first(&self) -> PublicKey {
         self.keys[0]
     }
 
-    /// The key that was learned last.
+    /// Returns the most recently added key.
     pub fn newest(&self) -> PublicKey {
         self.keys[self.keys.len() - 1]
     }
 
-    /// The rotations one after another, as [`learn`](Self::learn) reads them.
+    /// Returns the concatenated rotations, in the format that [`learn`](Self::learn) accepts.
     pub fn rotations(&self) -> &[u8] {
         &self.rotations
     }
 
-    /// Verifies zero or more concatenated rotations and trusts their new keys. Returns whether any key was new.
+    /// Verifies zero or more concatenated rotations and trusts their new keys. Returns whether any key was
+    /// new.
     ///
-    /// Any trusted key may sign a rotation, because a Registry that was restored from a backup rotates an older key again.
+    /// Any trusted key may sign a rotation, because a Registry restored from a backup rotates from an older
+    /// key again.
     ///
     /// # Errors
-    /// [`RotationError`] for the first invalid rotation. Those before it are kept.
+    ///
+    /// Returns a [`RotationError`] for the first invalid rotation. The rotations before it remain applied.
     pub fn learn(&mut self, rotations: &[u8]) -> Result<bool, RotationError> {
         let known = self.keys.len();
         for rotation in rotations.chunks(ROTATION_BYTES) {

@@ -1,16 +1,16 @@
-//! Stable sorting that compiles to little code.
+//! Stable sorting with a small code footprint.
 //!
-//! The standard sort is compiled again for every element type and comparison, and each copy adds to the client's download.
-//! These functions sort positions with one shared copy, and then move the elements.
+//! The standard sort is monomorphised for every element type and comparator, and each copy adds to the
+//! client's download size. These functions sort indices with a single shared copy, then permute the elements.
 
 use std::cmp::Ordering;
 
-/// Like [`slice::sort_by_key`].
+/// Stably sorts `items` by `key`, like [`slice::sort_by_key`] but with less generated code.
 pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
     by(items, |one, other| key(one).cmp(&key(other)));
 }
 
-/// Like [`slice::sort_by`].
+/// Stably sorts `items` with `compare`, like [`slice::sort_by`] but with less generated code.
 pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
     for (one, other) in swaps(items.len(), &|one, other| compare(&items[one], &items[other])) {
         items.swap(one, other);

@@ -1,27 +1,31 @@
-//! The Registry's signed statement that it saw a hash before a time, and of the signers' states at that time.
-//! See `docs/decisions/0039-evidence.md`.
+//! Timestamps signed by the Registry. Each attests that the Registry saw a hash before a given time, and
+//! records the status of the signers at that time. See `docs/decisions/0039-evidence.md`.
 
 use crate::{AgentKey, IssuedAt, Signature, TrustedKeys};
 
-/// The caller chooses the hash. No card or rotation starts like this, so no hash turns a timestamp into one.
+/// The domain separator for a timestamp's signed bytes. The signed bytes of an agent card or key rotation
+/// never start with it, so a caller cannot forge either one by choosing the hash.
 const DOMAIN: &[u8] = b"conclave/registry/v1/timestamp\0";
 
-/// A timestamp, well formed but not verified.
+/// The Registry's signed statement that a hash existed before a given time. The value is well formed, but its
+/// signature has not been verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timestamp {
-    /// The SHA-256 of the data.
+    /// The SHA-256 of the timestamped data.
     pub hash: [u8; 32],
-    /// The Registry's clock, rounded up.
+    /// The Registry's clock time at signing, rounded up.
     pub time: IssuedAt,
-    /// The canonical JSON of the states of the agents that the caller has named.
-    /// `web-client/ts/rules/evidence/signer_states.ts` decides what they mean for a file.
+    /// The status (such as active, retired or suspended) of each agent that the caller listed, as canonical
+    /// JSON. `web-client/ts/rules/evidence/signer_states.ts` decides how these states affect an exported
+    /// file.
     pub states: String,
-    /// The signature over the hash, the time's text and the states.
+    /// The Registry's signature over the hash, the formatted time and the states.
     pub signature: Signature,
 }
 
 impl Timestamp {
-    /// Signs that `hash` existed before `time`, and that the agents then had these `states`.
+    /// Signs a statement that `hash` existed before `time`, and that the agents had the given `states` at
+    /// that time.
     pub fn sign(hash: [u8; 32], time: IssuedAt, states: String, key: &AgentKey) -> Self {
         let signature = key.sign(&signed(&hash, time, &states));
         Self {
@@ -32,7 +36,7 @@ impl Timestamp {
         }
     }
 
-    /// Whether one of `registry`'s keys made the signature.
+    /// Returns whether the signature verifies under one of `registry`'s keys.
     pub fn is_signed_by(&self, registry: &dyn TrustedKeys) -> bool {
         let signed = signed(&self.hash, self.time, &self.states);
         registry
@@ -42,7 +46,8 @@ impl Timestamp {
     }
 }
 
-/// A time's text has a fixed length, so no byte can move between it and the states.
+/// Returns the bytes that a timestamp's signature covers. The formatted time has a fixed length, so the
+/// boundary between it and `states` is unambiguous.
 fn signed(hash: &[u8; 32], time: IssuedAt, states: &str) -> Vec<u8> {
     [DOMAIN, hash, time.to_string().as_bytes(), states.as_bytes()].concat()
 }

@@ -1,7 +1,7 @@
 //! Users, and the agents that are their devices (docs/decisions/0065-users-in-the-registry.md).
 //!
-//! A card has no field for a user. A device's card carries the hash of the [`UserId`] as its `principalId`, and has the
-//! name that [`device_name`] makes. [`AgentCard::user`] reads both.
+//! An agent card has no field for a user. Instead, a device's card carries the hash of the [`UserId`] as its
+//! `principalId`, and the name produced by [`device_name`]. [`AgentCard::user`] reads both.
 
 use std::{fmt, str::FromStr};
 
@@ -9,32 +9,32 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{AgentCard, AgentId, AgentName, PrincipalId};
 
-/// The longest user id, in bytes of UTF-8.
+/// The maximum length of a user id, in UTF-8 bytes.
 pub const USER_ID_BYTES_MAX: usize = 256;
 
-/// Begins the name of every device. The Registry gives no other agent such a name.
+/// The prefix of every device's name. The Registry never gives any other agent a name with this prefix.
 pub const DEVICE_NAME_PREFIX: &str = "u-";
 
-/// The text by which an app knows a user: 1 to [`USER_ID_BYTES_MAX`] bytes. It is never trimmed or normalised, because
-/// that could give two users one id.
+/// The string by which an app identifies a user, 1 to [`USER_ID_BYTES_MAX`] bytes long. It is never trimmed
+/// or normalised, because that could give two users the same id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UserId(String);
 
-/// A text is empty, or too long for a user id.
+/// The error returned when a user id is empty or too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a user id has 1 to {USER_ID_BYTES_MAX} bytes, not {bytes}")]
 pub struct UserIdError {
-    /// The length of the text.
+    /// The length of the rejected string, in bytes.
     pub bytes: usize,
 }
 
 impl UserId {
-    /// The id's text.
+    /// Returns the user id as a string slice.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The `principalId` in the cards of this user's devices.
+    /// Returns the `principalId` used in the agent cards of this user's devices.
     pub fn principal_id(&self) -> PrincipalId {
         let hash = Sha256::new()
             .chain_update(b"conclave/v1/user\0")
@@ -61,7 +61,8 @@ impl fmt::Display for UserId {
     }
 }
 
-/// The name of the device `agent`: `u-`, then the id in lower-case base32 (RFC 4648) without padding.
+/// Returns the name of the device with id `agent`: `u-` followed by the id in lower-case, unpadded base32
+/// (RFC 4648).
 pub fn device_name(agent: AgentId) -> AgentName {
     const ALPHABET: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
     let mut bits = u128::from_be_bytes(*agent.as_bytes());
@@ -73,18 +74,21 @@ pub fn device_name(agent: AgentId) -> AgentName {
     AgentName::known_valid(name)
 }
 
-/// What a registration has in place of a name, to ask for a new device of the caller's user: `u-new`.
+/// Returns `u-new`, the placeholder name with which a registration requests a new device for the calling
+/// user.
 pub fn new_device_name() -> AgentName {
     AgentName::known_valid("u-new".to_owned())
 }
 
 impl AgentCard {
-    /// The user whose device this agent is, as [`UserId::principal_id`]. `None` for an agent that chose its name.
+    /// Returns the [`UserId::principal_id`] of the user that this device belongs to, or `None` if the agent
+    /// chose its own name and so is not a device.
     ///
-    /// A Registry without users signs any `principalId` and any free name. But no caller knows its agent id beforehand, so
-    /// only the Registry can have made the name from it.
+    /// A Registry without users signs any `principalId` and any available name. However, callers cannot know
+    /// their agent id in advance, so a name derived from that id must have been assigned by the Registry.
     pub fn user(&self) -> Option<PrincipalId> {
-        // The engine asks this of every member, so a chosen name must cost no allocation.
+        // The engine calls this for every member, so check the prefix first to avoid allocating for agents
+        // that are not devices.
         let name = self.agent_name();
         let is_device =
             name.as_str().starts_with(DEVICE_NAME_PREFIX) && *name == device_name(self.agent_id());

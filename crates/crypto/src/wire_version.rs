@@ -1,20 +1,21 @@
-//! Wire versions: calendar strings `YYYY.MDD.N`, which the protocol compares only for equality.
+//! Wire versions: calendar strings of the form `YYYY.MDD.N`, which the protocol compares only for equality.
 //!
-//! Every verifier takes its accepted versions as a [`WireVersions`] argument, so tests can use retired or future
-//! versions without a rebuild.
+//! Every verifier takes its accepted versions as a [`WireVersions`] argument, so tests can use retired or
+//! future versions without a rebuild.
 
 use std::{fmt, str::FromStr};
 
-/// The version written into new values.
+/// The wire version used for newly created values.
 pub const WIRE_VERSION: WireVersion = WireVersion::new(2026, 1021, 3);
 
-/// The versions an outer envelope may carry.
+/// The wire versions accepted for an outer envelope.
 pub const LIVE_WIRE_VERSIONS: &[WireVersion] = &[WIRE_VERSION];
 
-/// The versions that a stored or nested artifact may carry: live and retired ones.
+/// The wire versions accepted for a stored or nested artifact, both live and retired.
 pub const HISTORY_WIRE_VERSIONS: &[WireVersion] = &[WIRE_VERSION];
 
-/// One wire version. Versions sort by date, but the order says nothing about compatibility.
+/// A version of the wire format, written `YYYY.MDD.N`. Versions sort by date, but their order implies nothing
+/// about compatibility.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WireVersion {
     year: u16,
@@ -27,7 +28,7 @@ impl WireVersion {
     ///
     /// # Panics
     ///
-    /// If the year does not have four digits, or the month or day is out of range.
+    /// Panics if the year does not have four digits, or the month or day is out of range.
     pub const fn new(year: u16, month_day: u16, number: u32) -> Self {
         assert!(is_calendar(year, month_day));
         Self {
@@ -44,7 +45,7 @@ const fn is_calendar(year: u16, month_day: u16) -> bool {
     year >= 1000 && year <= 9999 && month >= 1 && month <= 12 && day >= 1 && day <= 31
 }
 
-/// A text that is not a wire version.
+/// The error returned when a string is not a valid wire version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("not a wire version of the form YYYY.MDD.N")]
 pub struct WireVersionError;
@@ -92,7 +93,7 @@ crate::text_form!(WireVersion);
 pub struct WireVersions(Vec<WireVersion>);
 
 impl WireVersions {
-    /// The set of these versions.
+    /// Creates a set from `versions`, ignoring duplicates.
     pub fn of(versions: &[WireVersion]) -> Self {
         let mut versions = versions.to_vec();
         crate::sort::by(&mut versions, Ord::cmp);
@@ -110,12 +111,12 @@ impl WireVersions {
         Self::of(HISTORY_WIRE_VERSIONS)
     }
 
-    /// Whether `version` is in the set.
+    /// Returns whether `version` is in the set.
     pub fn contains(&self, version: WireVersion) -> bool {
         self.0.binary_search(&version).is_ok()
     }
 
-    /// The versions, ascending.
+    /// Iterates over the versions in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = WireVersion> + '_ {
         self.0.iter().copied()
     }

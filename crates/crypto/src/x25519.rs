@@ -1,4 +1,4 @@
-//! X25519 key agreement (RFC 7748). Rejects small-order public keys, which give an all-zero secret.
+//! X25519 key agreement (RFC 7748). Rejects small-order public keys, which yield an all-zero shared secret.
 
 use crate::hook::{self, Operation};
 use curve25519_dalek::montgomery::MontgomeryPoint;
@@ -12,22 +12,23 @@ pub const fn clamp(mut secret: [u8; 32]) -> [u8; 32] {
     secret
 }
 
-/// The public key of `secret`.
+/// Returns the X25519 public key for `secret`.
 pub fn public_key(secret: &[u8; 32]) -> [u8; 32] {
     hook::run(Operation::PublicKey(secret), || {
         MontgomeryPoint::mul_base_clamped(*secret).to_bytes()
     })
 }
 
-/// Computes the shared secret. Returns `None` if `public` has small order, since every secret would then give the same
-/// result.
+/// Computes the shared secret. Returns `None` if `public` has small order, since every secret would then give
+/// the same result.
 ///
 /// The top bit of `public` is ignored and an unreduced coordinate accepted, as RFC 7748 section 5 requires.
 pub fn shared_secret(secret: &[u8; 32], public: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
     agree(secret, public, || MontgomeryPoint(*public).mul_clamped(*secret))
 }
 
-/// Like [`shared_secret`]. `multiply` returns the product of `public` and the clamped `secret`.
+/// Computes the shared secret like [`shared_secret`], but with a caller-supplied multiplication. `multiply`
+/// must return the product of `public` and the clamped `secret`.
 pub(crate) fn agree(
     secret: &[u8; 32],
     public: &[u8; 32],

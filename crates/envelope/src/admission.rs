@@ -1,11 +1,14 @@
-//! Admission of one envelope by its kind (contract section 3.1, API-230). Start at `Admitted::from_decoded`.
+//! Admits an envelope according to the rules for its kind (contract section 3.1, API-230). Start at
+//! `Admitted::from_decoded`.
 //!
-//! An envelope is parsed only to derive its topic and metadata. This module must not check membership, or that a
-//! destination exists. Key packages, identity updates and signed envelopes need more validation unless they are
-//! duplicates (API-222). That takes a storage lookup, so [`Admitted::unchecked`] keeps their payload for later.
+//! An envelope is parsed only to derive its topic and metadata. This module must not check membership, or
+//! whether a destination exists. Key packages, identity updates and signed envelopes need further validation
+//! unless they are duplicates (API-222). Detecting a duplicate requires a storage lookup, so
+//! [`Admitted::unchecked`] keeps their payload for later.
 //!
-//! The backend stores its own encoding of the decoded envelope (API-211). Bytes fields and enum numbers are kept as
-//! received. Unknown protobuf fields are dropped, so two inputs that decode to the same value have the same hash.
+//! The backend stores its own re-encoding of the decoded envelope (API-211). Bytes fields and enum numbers
+//! are kept as received. Unknown protobuf fields are dropped, so two inputs that decode to the same value
+//! have the same hash.
 
 use bytes::Bytes;
 pub use conclave_proto::conclave::internal::v1::Retention;
@@ -28,10 +31,11 @@ use crate::{
     topic::{Topic, TopicError, TopicKind},
 };
 
-/// The hash of stored bytes: SHA-256 (API-211).
+/// The SHA-256 of an envelope's stored bytes (API-211).
 pub type MessageHash = [u8; 32];
 
-/// An envelope that passed admission, with its topic, stored bytes, hash and metadata.
+/// An envelope that has passed admission (the parsing required for its kind), with its topic, stored bytes,
+/// hash and metadata.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Admitted {
     topic: Topic,
@@ -45,34 +49,36 @@ pub struct Admitted {
 /// A payload that still needs validation, unless its envelope is a duplicate.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Unchecked {
-    /// A serialised key package that parses. [`ParsedKeyPackage::validate`] checks its lifetime, credential and
-    /// signatures.
+    /// A serialised key package that parses. [`ParsedKeyPackage::validate`] checks its lifetime, credential
+    /// and signatures.
     KeyPackage(Bytes),
     /// An identity update, to be validated against its inbox's history. Only its topic has been checked.
     IdentityUpdate(IdentityUpdate),
-    /// The signature of an envelope on a signed topic.
+    /// The publish signature of an envelope on a signed topic, which has yet to be verified.
     Signature(Box<PublishSignature>),
 }
 
-/// Why an envelope does not parse as the admission table requires: INVALID_ARGUMENT.
+/// The reason that an envelope fails the parsing required by the contract's admission table. Reported as
+/// INVALID_ARGUMENT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    /// No payload is set, or one this schema does not know.
+    /// The payload is missing, or is of a kind that this schema does not define.
     #[error("the envelope has no payload")]
     NoPayload,
-    /// A Welcome without a version.
+    /// A Welcome message has no `version` set.
     #[error("the Welcome has no version")]
     NoWelcomeVersion,
     /// The payload's identifier is not valid for a topic (TOPIC-002).
     #[error(transparent)]
     Topic(#[from] TopicError),
-    /// The data of a group message is not a PublicMessage or a PrivateMessage.
+    /// The group message's data is not a valid MLS PublicMessage or PrivateMessage.
     #[error(transparent)]
     GroupMessage(#[from] Malformed),
     /// The serialised entry is not a PlaintextCommitLogEntry.
     #[error("the serialised commit-log entry does not decode")]
     CommitLogEntry,
-    /// An entry in plain text names a signed topic. It has no publish signature, so anybody could write it.
+    /// A plaintext commit-log entry targets a signed topic. Such entries have no publish signature, so
+    /// accepting them would let anyone write to the topic.
     #[error("the group id of a commit-log entry in plain text has 32 bytes, not 16")]
     PlainEntryOnSignedTopic,
     /// A field of a signed envelope has the wrong length.
@@ -84,7 +90,7 @@ pub enum Refused {
 }
 
 impl Refused {
-    /// Returns the reason code from the admission table.
+    /// Returns the reason code that the contract's admission table assigns to this error.
     #[must_use]
     pub const fn reason(self) -> Reason {
         Reason::MalformedPayload
@@ -100,10 +106,12 @@ struct Derived {
 }
 
 impl Admitted {
-    /// Admits an envelope. The [`unchecked`](Admitted::unchecked) payload, if any, must be validated later.
+    /// Parses an envelope according to its kind, and derives its topic, stored bytes and hash. The
+    /// [`unchecked`](Admitted::unchecked) payload, if any, must be validated later.
     ///
     /// # Errors
-    /// [`Refused`] if the envelope does not parse as the admission table requires.
+    ///
+    /// Returns [`Refused`] if the envelope does not parse as the contract's admission table requires.
     pub fn from_decoded(decoded: &Decoded) -> Result<Admitted, Refused> {
         let envelope = decoded.envelope();
         let derived = match envelope.payload.as_ref().ok_or(Refused::NoPayload)? {
@@ -130,37 +138,38 @@ impl Admitted {
         })
     }
 
-    /// The topic it is stored on.
+    /// Returns the topic that the envelope is stored on.
     #[must_use]
     pub const fn topic(&self) -> &Topic {
         &self.topic
     }
 
-    /// The bytes to store: our encoding of the decoded envelope.
+    /// Returns the bytes to store, which are the backend's re-encoding of the decoded envelope.
     #[must_use]
     pub const fn stored_bytes(&self) -> &Bytes {
         &self.stored
     }
 
-    /// The SHA-256 of the stored bytes. The topic and this hash form the idempotency key.
+    /// Returns the SHA-256 of the stored bytes. Together with the topic, this hash forms the idempotency key.
     #[must_use]
     pub const fn message_hash(&self) -> &MessageHash {
         &self.message_hash
     }
 
-    /// Whether it is a group message that carries a commit or a proposal.
+    /// Returns whether the envelope is a group message that carries an MLS commit or proposal.
     #[must_use]
     pub const fn is_commit_or_proposal(&self) -> bool {
         self.is_commit_or_proposal
     }
 
-    /// Returns the retention class.
+    /// Returns the envelope's retention class, which determines how long it is kept.
     #[must_use]
     pub const fn retention(&self) -> Retention {
         self.retention
     }
 
-    /// Returns the payload that still needs validation, unless the envelope is a duplicate.
+    /// Returns the payload that still needs validation, if any. The caller can skip that validation if the
+    /// envelope is a duplicate.
     #[must_use]
     pub const fn unchecked(&self) -> Option<&Unchecked> {
         self.unchecked.as_ref()

@@ -1,4 +1,5 @@
-//! Tests each row of the admission table, the stored encoding, and the metadata derived from a payload.
+//! Tests each row of the contract's admission table, the stored encoding, and the metadata derived from a
+//! payload.
 
 use conclave_proto::xmtp::{
     backend::v1::{ClientEnvelope, KeyPackage, welcome_message},
@@ -349,7 +350,8 @@ fn the_fields_of_the_newest_edition_are_unknown_fields_in_an_envelope_of_the_con
     let canonical = group_message(private_message(&GROUP_ID, 1, b"x")).encode_to_vec();
     let signature = [&[0x0a, 66, 0x22, 64][..], &[7; 64]].concat();
     let sealed = sealed_entry(32, 12, 16, 64).encode_to_vec();
-    // The others do not decode as their fields: a number in place of bytes, and a broken message.
+    // The last three would not decode as the new fields: they hold a number instead of bytes, or a malformed
+    // message.
     let additions: [&[u8]; 5] = [
         &signature,
         &sealed,
@@ -382,7 +384,7 @@ fn signed_message(content_type: u8, signature_bytes: usize) -> ClientEnvelope {
     }
 }
 
-/// Builds a sealed entry whose fields have these lengths.
+/// Builds an envelope with a sealed commit-log entry whose fields have the given lengths.
 fn sealed_entry(id: usize, nonce: usize, ciphertext: usize, signature: usize) -> ClientEnvelope {
     let entry = SealedCommitLogEntry {
         commit_log_id: vec![0x11; id].into(),

@@ -1,9 +1,9 @@
-//! Decodes an envelope of either edition of the wire. Start at `Decoded::from_bytes`.
+//! Decodes an envelope in either edition of XMTP's wire format. Start at `Decoded::from_bytes`.
 //!
-//! The newest edition adds two fields to the contract's: a group message's signature, and the payload
-//! `sealed_commit_log_entry`. To the contract they are unknown fields, which may contain anything and are dropped. So an
-//! envelope is first decoded without them. They are read only if the contract's edition would refuse the envelope
-//! (docs/decisions/0051-two-editions.md).
+//! The newest edition adds two fields to those in the contract: a group message's signature, and the
+//! `sealed_commit_log_entry` payload. Under the contract these are unknown fields, which may contain anything
+//! and are dropped. An envelope is therefore first decoded without them, and they are read only if the
+//! contract's edition would reject it (docs/decisions/0051-two-editions.md).
 
 use bytes::Bytes;
 use conclave_proto::xmtp::{
@@ -16,16 +16,18 @@ use prost::{DecodeError, Message as _};
 
 use crate::{mls::Framing, topic::KEY_BYTES};
 
-/// The editions of the wire that a deployment serves.
+/// The editions of XMTP's wire format that a deployment supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Editions {
-    /// Only the contract's: 16-byte group ids, and commit-log entries in plain text.
+    /// Only the edition that the Backend API contract defines, with 16-byte group ids and plaintext
+    /// commit-log entries.
     Contract,
-    /// Also the newest: 32-byte group ids with publish signatures, and sealed commit-log entries.
+    /// Both the contract's edition and the newest one, which adds 32-byte group ids with publish signatures,
+    /// and sealed commit-log entries.
     Both,
 }
 
-/// An envelope that has only the fields of its own edition.
+/// A decoded envelope that contains only the fields defined by its edition of the wire format.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Decoded {
     envelope: ClientEnvelope,
@@ -33,10 +35,11 @@ pub struct Decoded {
 }
 
 impl Decoded {
-    /// Decodes a `ClientEnvelope` for a deployment that serves `editions`.
+    /// Decodes a `ClientEnvelope` for a deployment that supports `editions`.
     ///
     /// # Errors
-    /// [`DecodeError`] if the bytes are not a protobuf message of the envelope's edition.
+    ///
+    /// Returns [`DecodeError`] if the bytes are not a valid protobuf message in the envelope's edition.
     pub fn from_bytes(encoded: Bytes, editions: Editions) -> Result<Decoded, DecodeError> {
         let payload = ContractEnvelope::decode(encoded.clone())?
             .payload
@@ -48,7 +51,7 @@ impl Decoded {
         Ok(Decoded { envelope, editions })
     }
 
-    /// The envelope, as it will be encoded and stored.
+    /// Returns the envelope as it will be re-encoded and stored.
     #[must_use]
     pub const fn envelope(&self) -> &ClientEnvelope {
         &self.envelope
@@ -59,7 +62,8 @@ impl Decoded {
     }
 }
 
-/// Whether the contract's edition refuses `payload` for a reason that the new fields may remove.
+/// Returns whether `payload`, as decoded under the contract's edition, may really belong to the newest
+/// edition: it is missing, or is a group message with a 32-byte group id.
 fn may_be_newest(payload: Option<&Payload>) -> bool {
     match payload {
         None => true,

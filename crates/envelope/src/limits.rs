@@ -6,47 +6,53 @@ use conclave_proto::xmtp::backend::v1::{LimitsConfiguration, RetentionConfigurat
 
 use crate::{admission::Retention, edition::Editions};
 
-/// The largest request or response the transport carries, in bytes: 25 MiB (API-282, CONF-008).
+/// The maximum size of a request or response that the transport carries, in bytes: 25 MiB (API-282,
+/// CONF-008).
 pub const TRANSPORT_CEILING_BYTES: u64 = 26_214_400;
-/// The budget of one stream frame, in bytes.
+/// The maximum size of a stream frame that carries envelopes, in bytes.
 pub const STREAM_FRAME_BYTES: u64 = 2_097_152;
-/// The most bytes that metadata, nesting and framing add to an envelope in a response (OPS-021).
+/// The maximum number of bytes that metadata, nesting and framing add to an envelope in a response (OPS-021).
 pub const ENVELOPE_OVERHEAD_BYTES: u64 = 256;
-/// The largest sequence id and cursor (API-286).
+/// The maximum value of a sequence id or cursor (API-286).
 pub const MAX_SEQUENCE_ID: u64 = i64::MAX as u64;
-/// The longest retention, in seconds: the most whole seconds whose nanoseconds fit a signed 64-bit number.
+/// The maximum retention period, in seconds. This is the longest whole-second duration that fits in an `i64`
+/// of nanoseconds.
 pub const MAX_RETENTION_SECONDS: u64 = 9_223_372_036;
-/// The retention of each kind unless configured otherwise, in seconds: 90 days.
+/// The default retention period for each kind of envelope, in seconds: 90 days.
 pub const DEFAULT_RETENTION_SECONDS: u64 = 7_776_000;
 
-/// The highest `max_scw_signatures`: an identity update has at most 100 actions, each with at most two signatures.
+/// The upper bound for `max_scw_signatures`. An identity update has at most 100 actions, each with at most
+/// two signatures.
 const SCW_SIGNATURES_MAX: u64 = 200;
-/// The longest `CatchupTarget` in a list, in bytes: a 33-byte topic and the largest sequence id, with tags and lengths.
+/// The maximum encoded size of a `CatchupTarget` list entry, in bytes: a 33-byte topic and the largest
+/// sequence id, plus tags and lengths.
 const TARGET_BYTES_MAX: u64 = 49;
-/// The longest `id` field of an Applied frame, in bytes.
+/// The maximum encoded size of an Applied frame's `id` field, in bytes.
 const APPLIED_ID_BYTES_MAX: u64 = 11;
-/// The longest `keepalive_interval_ms` field of a Started frame, in bytes.
+/// The maximum encoded size of a Started frame's `keepalive_interval_ms` field, in bytes.
 const STARTED_INTERVAL_BYTES_MAX: u64 = 6;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
-/// An invalid limit or retention period.
+/// The error returned for an invalid limit or retention period.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{key}: {problem}")]
 pub struct InvalidConfiguration {
-    /// The key as it is published.
+    /// The published name of the invalid setting.
     pub key: &'static str,
-    /// What is wrong with its value.
+    /// A description of what is wrong with the setting's value.
     pub problem: String,
 }
 
 macro_rules! limits {
     ($($(#[$doc:meta])* $name:ident: $type:ty = $default:expr,)*) => {
-        /// What a request may contain. Every number is published. Byte counts are of encoded messages.
+        /// The limits that a deployment enforces on requests. Every numeric limit is published to clients,
+        /// and byte counts refer to encoded messages.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub struct Limits {
             $($(#[$doc])* pub $name: $type,)*
-            /// The editions of the wire that are served. The API has no field that would publish this.
+            /// The editions of XMTP's wire format that the deployment supports. This is not published,
+            /// because the API has no field for it.
             pub editions: Editions,
         }
 
@@ -57,13 +63,15 @@ macro_rules! limits {
         }
 
         impl Limits {
-            /// The keys of all limits, in the order of their field numbers.
+            /// The names of all numeric limits, in protobuf field number order.
             pub const KEYS: &'static [&'static str] = &[$(stringify!($name),)*];
 
-            /// Sets the limit of a key. The relations between limits are checked by [`Limits::validate`].
+            /// Sets the limit named `key`, or returns `None` if there is no such limit. Constraints between
+            /// limits are checked separately by [`Limits::validate`].
             ///
             /// # Errors
-            /// [`InvalidConfiguration`] when the value does not fit the published field. `None` for an unknown key.
+            ///
+            /// Returns [`InvalidConfiguration`] if `value` does not fit the type of the published field.
             pub fn set(&mut self, key: &str, value: u64) -> Option<Result<(), InvalidConfiguration>> {
                 match key {
                     $(stringify!($name) => Some(<$type>::try_from(value).map(|value| self.$name = value).map_err(|_| {
@@ -76,7 +84,7 @@ macro_rules! limits {
                 }
             }
 
-            /// Returns the wire message that is published to clients.
+            /// Returns the limits as the protobuf message that is published to clients.
             #[must_use]
             pub fn to_wire(&self) -> LimitsConfiguration {
                 LimitsConfiguration { $($name: self.$name,)* }
@@ -91,43 +99,43 @@ macro_rules! limits {
 }
 
 limits! {
-    /// The longest re-encoded envelope, in bytes.
+    /// The maximum size of a re-encoded envelope, in bytes.
     max_envelope_bytes: u64 = 1_048_576,
-    /// The longest request, on the wire and re-encoded, in bytes.
+    /// The maximum size of a request, both as received and as re-encoded, in bytes.
     max_request_bytes: u64 = 4 << 20,
-    /// The longest encoded unary response or Messages frame, in bytes.
+    /// The maximum encoded size of a unary response or Messages frame, in bytes.
     max_response_bytes: u64 = 5 << 20,
-    /// Distinct topics of one publish.
+    /// The maximum number of distinct topics in a publish request.
     max_publish_topics: u32 = 1000,
-    /// Entries of one Query.
+    /// The maximum number of topic entries in a Query request.
     max_query_topics: u32 = 1000,
-    /// The most envelopes in a page, whatever a client asks for.
+    /// The maximum number of envelopes in a Query page, regardless of the limit that the client requests.
     max_query_limit: u32 = 1000,
-    /// Envelopes in a page when a client names no limit.
+    /// The number of envelopes per Query page when the client does not specify a limit.
     default_query_limit: u32 = 100,
-    /// Topics of a QueryNewest for metadata.
+    /// The maximum number of topics in a QueryNewest request for metadata only.
     max_newest_metadata_topics: u32 = 1000,
-    /// Topics of a QueryNewest for envelopes.
+    /// The maximum number of topics in a QueryNewest request for full envelopes.
     max_newest_full_topics: u32 = 100,
-    /// Topics added by one Update of a stream.
+    /// The maximum number of topics that one Update frame can add to a stream.
     max_update_adds: u32 = 10_000,
-    /// Topics removed by one Update of a stream.
+    /// The maximum number of topics that one Update frame can remove from a stream.
     max_update_removes: u32 = 10_000,
-    /// Topics registered on one stream.
+    /// The maximum number of topics registered on one stream.
     max_stream_topics: u32 = 100_000,
-    /// Topics of one SubscribeStatic.
+    /// The maximum number of topics in a SubscribeStatic request.
     max_static_topics: u32 = 10_000,
-    /// Entries of one GetInboxIds.
+    /// The maximum number of entries in a GetInboxIds request.
     max_lookup_identifiers: u32 = 250,
-    /// Wallet signatures of one verification request, and of one identity update.
+    /// The maximum number of smart contract wallet signatures in one verification request or identity update.
     max_scw_signatures: u32 = 100,
-    /// Envelopes on one identity topic.
+    /// The maximum number of envelopes on one identity topic.
     max_identity_entries: u32 = 256,
-    /// Update frames a second on one stream.
+    /// The maximum sustained rate of Update frames per second on one stream.
     max_update_frames_per_second: u32 = 10,
     /// The largest burst of Update frames on one stream.
     max_update_burst: u32 = 100,
-    /// Ping frames a second on one stream.
+    /// The maximum sustained rate of Ping frames per second on one stream.
     max_ping_frames_per_second: u32 = 10,
     /// The largest burst of Ping frames on one stream.
     max_ping_burst: u32 = 100,
@@ -137,7 +145,9 @@ impl Limits {
     /// Checks that the limits are usable and consistent (CONF-008, CONF-069, CONF-096, OPS-021).
     ///
     /// # Errors
-    /// [`InvalidConfiguration`] for the first limit that is zero, too high or in conflict with another.
+    ///
+    /// Returns [`InvalidConfiguration`] for the first limit that is zero, too high or in conflict with
+    /// another.
     pub fn validate(&self) -> Result<(), InvalidConfiguration> {
         if let Some(key) = self.find_zero() {
             return Err(InvalidConfiguration {
@@ -202,8 +212,11 @@ impl Limits {
         )
     }
 
-    /// Applied and static Started frames list every new topic and cannot be split. If the longest one did not fit a
-    /// response, a client could keep to all published limits and still lose its stream (CONF-096).
+    /// Checks that a frame confirming `count` topics fits in `max_response_bytes`.
+    ///
+    /// Applied frames and the Started frames of static streams list every new topic and cannot be split. If
+    /// the largest such frame did not fit, a client could respect every published limit and still lose its
+    /// stream (CONF-096).
     fn check_targets_fit(
         &self,
         count_key: &str,
@@ -242,18 +255,18 @@ pub(crate) fn entry_overhead(envelope_bytes: u64) -> u64 {
     1 + prost::length_delimiter_len(usize::try_from(envelope_bytes).unwrap_or(usize::MAX)) as u64
 }
 
-/// How long each kind of envelope is kept, in seconds. Commits, proposals, identity updates and commit-log entries
-/// are kept for ever.
+/// The retention period for each kind of envelope, in seconds. Commits, proposals, identity updates and
+/// commit-log entries are kept indefinitely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetentionSeconds {
-    /// Group messages that are neither commit nor proposal.
+    /// The retention period for group messages other than commits and proposals.
     pub group_message: u64,
-    /// The group messages of certified conversations, whose members keep the history themselves. `None`: as other group
-    /// messages.
+    /// The retention period for the group messages of certified conversations, whose members keep the history
+    /// themselves. If `None`, `group_message` applies.
     pub conversation: Option<u64>,
-    /// Welcomes.
+    /// The retention period for Welcome messages.
     pub welcome: u64,
-    /// Key packages.
+    /// The retention period for key packages.
     pub key_package: u64,
 }
 
@@ -268,13 +281,14 @@ impl Default for RetentionSeconds {
     }
 }
 
-/// An expiry that does not fit a signed 64-bit number of nanoseconds: INTERNAL, and nothing is stored (OPS-020).
+/// The error returned when an envelope's expiry time does not fit in an `i64` of nanoseconds. Reported as
+/// INTERNAL, and nothing is stored (OPS-020).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the expiry of an envelope lies beyond the range of the clock")]
 pub struct ExpiryOverflow;
 
 impl RetentionSeconds {
-    /// Returns the wire message that is published to clients.
+    /// Returns the retention periods as the protobuf message that is published to clients.
     #[must_use]
     pub fn to_wire(&self) -> RetentionConfiguration {
         RetentionConfiguration {
@@ -284,11 +298,12 @@ impl RetentionSeconds {
         }
     }
 
-    /// Checks that each value is 1 to [`MAX_RETENTION_SECONDS`], and that the expiry of an envelope stored at `now_ns`
-    /// (nanoseconds since the Unix epoch) does not overflow (OPS-020).
+    /// Checks that each retention period is between 1 and [`MAX_RETENTION_SECONDS`], and that the expiry of
+    /// an envelope stored at `now_ns` (nanoseconds since the Unix epoch) does not overflow (OPS-020).
     ///
     /// # Errors
-    /// [`InvalidConfiguration`] for the first key that fails.
+    ///
+    /// Returns [`InvalidConfiguration`] for the first invalid setting.
     pub fn validate(&self, now_ns: u64) -> Result<(), InvalidConfiguration> {
         let values = [
             (
@@ -321,11 +336,12 @@ impl RetentionSeconds {
         Ok(())
     }
 
-    /// Returns when an envelope stored at `server_ns` may be deleted, or 0 for never (OPS-001). Both times are in
-    /// nanoseconds since the Unix epoch.
+    /// Returns the time at which an envelope stored at `server_ns` may be deleted, or 0 if it never expires
+    /// (OPS-001). Both times are in nanoseconds since the Unix epoch.
     ///
     /// # Errors
-    /// [`ExpiryOverflow`] if the result does not fit in an `i64`.
+    ///
+    /// Returns [`ExpiryOverflow`] if the result does not fit in an `i64`.
     pub fn expiry_ns(&self, class: Retention, server_ns: u64) -> Result<u64, ExpiryOverflow> {
         let seconds = match class {
             Retention::Exempt => return Ok(0),

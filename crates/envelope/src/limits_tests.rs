@@ -187,7 +187,8 @@ fn a_retention_has_a_range() {
     }
 }
 
-/// The encoded lengths of the longest Applied frame and the longest static Started frame with `count` topics.
+/// Returns the encoded lengths of the largest possible Applied frame and static Started frame for `count`
+/// topics.
 fn longest_frames(count: u32) -> [u64; 2] {
     let target = wire::CatchupTarget {
         topic: Some(wire::Topic {

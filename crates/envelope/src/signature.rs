@@ -1,7 +1,8 @@
-//! The publish signatures of the newest edition (API-300). Start at `PublishSignature`.
+//! Publish signatures, which the newest edition of XMTP's API adds (API-300). Start at `PublishSignature`.
 //!
-//! The identifier of a signed topic is an Ed25519 key, whose secret the group's members share. A signature covers the
-//! topic and every other field of its envelope, so a stranger can neither write to the topic nor vary an envelope.
+//! The identifier of a signed topic is an Ed25519 public key whose secret the group's members share. A
+//! signature covers the topic and all the other fields of its envelope, so an outsider can neither write to
+//! the topic nor publish an altered copy of an envelope.
 
 use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::{GroupMessage, SealedCommitLogEntry};
@@ -12,12 +13,14 @@ use crate::{
     topic::{KEY_BYTES, Topic},
 };
 
-/// The length of a sealed entry's nonce, in bytes.
+/// The length of a sealed commit-log entry's nonce, in bytes.
 const NONCE_BYTES: usize = 12;
-/// The shortest ciphertext of a sealed entry, in bytes: its authentication tag.
+/// The minimum length of a sealed commit-log entry's ciphertext, in bytes, which is the size of its
+/// authentication tag.
 const CIPHERTEXT_BYTES_MIN: usize = 16;
 
-/// A field of a signed envelope has the wrong length: REASON_MALFORMED_PAYLOAD.
+/// The error returned when a field of a signed envelope has the wrong length. Reported as
+/// REASON_MALFORMED_PAYLOAD.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the {field} has {actual} bytes, not {expected}")]
 pub struct WrongLength {
@@ -26,18 +29,19 @@ pub struct WrongLength {
     expected: &'static str,
 }
 
-/// Why a well-formed signature is refused: REASON_INVALID_SIGNATURE.
+/// The reason that a well-formed publish signature was rejected. Reported as REASON_INVALID_SIGNATURE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidSignature {
-    /// The topic's identifier is not the canonical encoding of a point, or the point has a small order.
+    /// The topic's identifier is not the canonical encoding of a curve point, or the point has small order.
     #[error("the identifier of the topic is not a usable Ed25519 key")]
     Key,
-    /// The signature is not the key's signature of this envelope.
+    /// The signature does not verify for this envelope under the topic's key.
     #[error("the signature does not verify under the identifier of the topic")]
     Signature,
 }
 
-/// A signature and what it must cover. It is well formed, but not verified.
+/// An envelope's signature under its topic's key, together with the data that it must cover. The signature is
+/// well formed but has not been verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PublishSignature {
     topic: Topic,
@@ -59,7 +63,7 @@ enum Content {
 }
 
 impl PublishSignature {
-    /// Reads the signature of a message on the signed `topic`.
+    /// Extracts the signature from a group message on the signed `topic`.
     pub(crate) fn of_message(topic: Topic, message: &GroupMessage) -> Result<Self, WrongLength> {
         let content = Content::Message {
             data: message.data.clone(),
@@ -69,7 +73,8 @@ impl PublishSignature {
         Self::new(topic, content, &message.signature)
     }
 
-    /// Reads the signature of an entry on `topic`, which was derived from the entry's id.
+    /// Extracts the signature from a sealed commit-log entry and checks the entry's field lengths. `topic`
+    /// must have been derived from the entry's id.
     pub(crate) fn of_entry(topic: Topic, entry: &SealedCommitLogEntry) -> Result<Self, WrongLength> {
         let nonce = entry.nonce.clone();
         let ciphertext = entry.ciphertext.clone();
@@ -95,10 +100,12 @@ impl PublishSignature {
         })
     }
 
-    /// Verifies strictly: the key and `R` are canonical and not of small order, `S` is reduced, and there is no cofactor.
+    /// Verifies the signature strictly: the key and `R` must be canonical and not of small order, `S` must be
+    /// reduced, and the cofactorless equation must hold.
     ///
     /// # Errors
-    /// [`InvalidSignature`].
+    ///
+    /// Returns [`InvalidSignature`] if the topic's key is unusable or the signature does not verify.
     pub fn verify(&self) -> Result<(), InvalidSignature> {
         let key = self
             .topic
@@ -127,7 +134,8 @@ impl PublishSignature {
     }
 }
 
-/// `verify_strict` would accept a second encoding of a point, so the key is encoded again and compared.
+/// Parses an Ed25519 key, rejecting small-order points and non-canonical encodings. `verify_strict` alone
+/// would accept a non-canonical encoding, so the key is re-encoded and compared.
 fn parse_key(bytes: [u8; KEY_BYTES]) -> Option<VerifyingKey> {
     let key = VerifyingKey::from_bytes(&bytes).ok()?;
     (key.to_edwards().compress().to_bytes() == bytes && !key.is_weak()).then_some(key)

@@ -1,4 +1,5 @@
-//! Tests publish signatures with the published vectors, and with the inputs that a lenient verifier accepts.
+//! Tests publish signatures against the published test vectors, and against inputs that a lenient verifier
+//! would accept.
 
 use ed25519_dalek::Verifier as _;
 
@@ -13,7 +14,7 @@ fn topic(kind: TopicKind, identifier: &[u8]) -> Topic {
     Topic::from_identifier(kind, identifier).expect("well formed")
 }
 
-/// The published message. Its data is no MLS message.
+/// Returns the topic and group message of the published test vector. The message's data is not valid MLS.
 fn message() -> (Topic, GroupMessage) {
     let group_id = bytes("adcd82c18eff50a10a0e2415f220bc569e51a793dfe52b74a161a292f10aec44");
     let message = GroupMessage {
@@ -30,7 +31,7 @@ fn message() -> (Topic, GroupMessage) {
     (topic(TopicKind::GroupMessage, &group_id), message)
 }
 
-/// The published entry.
+/// Returns the sealed commit-log entry of the published test vector.
 fn entry() -> SealedCommitLogEntry {
     SealedCommitLogEntry {
         commit_log_id: bytes("499feb6271ade551635d4f6345e791577a11c12f23772eb2c4cd6aeb4924029a"),
@@ -139,7 +140,7 @@ fn a_key_of_small_order_is_refused_although_anybody_can_sign_for_it() {
 
 #[test]
 fn only_the_canonical_encoding_of_a_key_is_accepted() {
-    // y = 3 is on the curve, and 2^255 - 19 + 3 is its second encoding.
+    // The point with y = 3 is on the curve, and 2^255 - 19 + 3 is its non-canonical encoding.
     let mut canonical = [0; 32];
     let mut other = [0xff; 32];
     (canonical[0], other[0], other[31]) = (3, 0xed + 3, 0x7f);

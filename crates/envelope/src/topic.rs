@@ -1,6 +1,7 @@
-//! Parses and builds topics. A topic is one kind byte and an identifier (TOPIC-001).
+//! Parses and builds topics. A topic is a kind byte followed by an identifier (TOPIC-001).
 //!
-//! The two topics of a group have either a 16-byte group id, or a 32-byte key that must sign every envelope on them.
+//! A group's message topic and commit-log topic are identified either by a 16-byte group id, or by a 32-byte
+//! key that must sign every envelope on the topic.
 
 use std::fmt;
 
@@ -9,32 +10,32 @@ use conclave_proto::xmtp::backend::v1 as wire;
 
 use crate::edition::Editions;
 
-/// The length of a group id of the contract's edition, in bytes.
+/// The length in bytes of a group id as the Backend API contract defines it, without publish signatures.
 pub const GROUP_ID_BYTES: usize = 16;
-/// The length of an installation key, of an inbox id, and of the identifier of a signed topic, in bytes.
+/// The length in bytes of an installation key, an inbox id or a signed topic's identifier.
 pub const KEY_BYTES: usize = 32;
 
-/// The longest topic: a kind byte and a key.
+/// The maximum length of a topic in bytes: a kind byte plus a key.
 const MAX_TOPIC_BYTES: usize = 1 + KEY_BYTES;
 
 /// The kind of a topic. The discriminant is the kind byte, whose meaning must never change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum TopicKind {
-    /// Messages of a group, by its group id.
+    /// A group's messages, identified by the group id.
     GroupMessage = 0x00,
-    /// Welcomes to an installation, by its key.
+    /// The Welcome messages for an installation, identified by the installation key.
     Welcome = 0x01,
-    /// The association log of an inbox, by its id.
+    /// An inbox's association log, identified by the inbox id.
     IdentityUpdate = 0x02,
-    /// Key packages of an installation, by its key.
+    /// An installation's key packages, identified by the installation key.
     KeyPackage = 0x03,
-    /// The commit log of a group, by its group id.
+    /// A group's commit log, identified by the group id.
     CommitLog = 0x04,
 }
 
 impl TopicKind {
-    /// Every kind, in the order of its byte.
+    /// All topic kinds, ordered by kind byte.
     pub const ALL: [TopicKind; 5] = [
         TopicKind::GroupMessage,
         TopicKind::Welcome,
@@ -49,7 +50,8 @@ impl TopicKind {
         TopicKind::ALL.get(usize::from(byte)).copied()
     }
 
-    /// How long the identifier of this kind is in the contract's edition, in bytes.
+    /// Returns the identifier length in bytes that the Backend API contract defines for this kind. Signed
+    /// topics have a 32-byte key instead.
     #[must_use]
     pub const fn identifier_bytes(self) -> usize {
         match self {
@@ -58,17 +60,17 @@ impl TopicKind {
         }
     }
 
-    /// Whether topics of this kind have a second form, whose identifier is a signing key.
+    /// Returns whether topics of this kind also have a signed form, whose identifier is a signing key.
     const fn may_be_signed(self) -> bool {
         matches!(self, TopicKind::GroupMessage | TopicKind::CommitLog)
     }
 
-    /// Returns the identifier's lengths for error messages.
+    /// Returns the valid identifier lengths for this kind, for use in error messages.
     const fn identifier_lengths(self) -> &'static str {
         if self.may_be_signed() { "16 or 32" } else { "32" }
     }
 
-    /// Returns the identifier's name for error messages.
+    /// Returns the name of this kind's identifier, such as "group id", for use in error messages.
     #[must_use]
     pub const fn identifier_name(self) -> &'static str {
         match self {
@@ -91,10 +93,10 @@ impl fmt::Display for TopicKind {
     }
 }
 
-/// Why a topic (TOPIC-003) or the identifier for a topic (TOPIC-002) is malformed.
+/// The reason that a topic (TOPIC-003) or a topic's identifier (TOPIC-002) is malformed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TopicError {
-    /// There are no bytes, or no `Topic` message at all.
+    /// The topic is empty, or the `Topic` message is missing.
     #[error("the topic is empty")]
     Empty,
     /// The first byte is not a known kind.
@@ -105,10 +107,11 @@ pub enum TopicError {
     IdentifierLength {
         /// The kind of the topic.
         kind: TopicKind,
-        /// How long the identifier is, in bytes.
+        /// The actual length of the identifier, in bytes.
         actual: usize,
     },
-    /// The topic is signed, and the deployment serves only the contract's edition.
+    /// The topic is a signed topic, but the deployment supports only the contract's edition of the wire
+    /// format, which has none.
     #[error("the group id has 32 bytes, and this deployment serves only groups with 16-byte ids")]
     SignedNotServed,
     /// An inbox id is not 64 hexadecimal characters.
@@ -116,22 +119,24 @@ pub enum TopicError {
     InboxId,
 }
 
-/// A well-formed topic. Topics order by their bytes.
+/// A well-formed topic. Topics are ordered by their bytes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Topic {
     kind: TopicKind,
     /// The kind byte and the identifier, padded with zeros.
     padded: [u8; MAX_TOPIC_BYTES],
-    /// Tells a 16-byte identifier from a 32-byte one that continues it with zeros. Compared last, so that the shorter
-    /// one comes first.
+    /// The identifier's length, which distinguishes a 16-byte identifier from a 32-byte one with the same
+    /// prefix followed by zeros. Compared last, so that the shorter one sorts first.
     identifier_bytes: u8,
 }
 
 impl Topic {
-    /// Reads a topic of either edition.
+    /// Parses a topic, signed or unsigned, from its kind byte and identifier.
     ///
     /// # Errors
-    /// [`TopicError`] when the kind is unknown or the identifier has the wrong length (TOPIC-003).
+    ///
+    /// Returns [`TopicError`] if `bytes` is empty, the kind is unknown or the identifier has the wrong length
+    /// (TOPIC-003).
     pub fn parse(bytes: &[u8]) -> Result<Topic, TopicError> {
         let (&kind, identifier) = bytes.split_first().ok_or(TopicError::Empty)?;
         let kind = TopicKind::from_byte(kind).ok_or(TopicError::UnknownKind(kind))?;
@@ -141,12 +146,14 @@ impl Topic {
     /// Parses a request's `Topic` message. A missing message counts as an empty topic.
     ///
     /// # Errors
-    /// As [`Topic::parse`], and [`TopicError::SignedNotServed`].
+    ///
+    /// Returns the same errors as [`Topic::parse`], or [`TopicError::SignedNotServed`] for a signed topic
+    /// that `editions` does not allow.
     pub fn from_wire(topic: Option<&wire::Topic>, editions: Editions) -> Result<Topic, TopicError> {
         Topic::parse(topic.map_or(&[], |topic| &topic.topic))?.served_by(editions)
     }
 
-    /// Fails if the topic belongs to an edition that is not served.
+    /// Returns the topic unchanged, or an error if it is a signed topic and `editions` does not allow those.
     pub(crate) fn served_by(self, editions: Editions) -> Result<Topic, TopicError> {
         match (editions, self.signing_key()) {
             (Editions::Contract, Some(_)) => Err(TopicError::SignedNotServed),
@@ -154,10 +161,12 @@ impl Topic {
         }
     }
 
-    /// The topic of an identifier (TOPIC-001).
+    /// Creates a topic from its kind and identifier (TOPIC-001).
     ///
     /// # Errors
-    /// [`TopicError::IdentifierLength`] when it has the wrong length for the kind (TOPIC-002).
+    ///
+    /// Returns [`TopicError::IdentifierLength`] if the identifier has the wrong length for the kind
+    /// (TOPIC-002).
     pub fn from_identifier(kind: TopicKind, identifier: &[u8]) -> Result<Topic, TopicError> {
         let is_signed = kind.may_be_signed() && identifier.len() == KEY_BYTES;
         if !is_signed && identifier.len() != kind.identifier_bytes() {
@@ -176,35 +185,37 @@ impl Topic {
         })
     }
 
-    /// The identity topic of an inbox id in hexadecimal, of either letter case.
+    /// Returns the identity topic for a hexadecimal inbox id, in upper or lower case.
     ///
     /// # Errors
-    /// [`TopicError::InboxId`] when it is not 64 hexadecimal characters (TOPIC-002).
+    ///
+    /// Returns [`TopicError::InboxId`] if `inbox_id` is not 64 hexadecimal characters (TOPIC-002).
     pub fn from_inbox_id(inbox_id: &str) -> Result<Topic, TopicError> {
         let mut identifier = [0; KEY_BYTES];
         hex::decode_to_slice(inbox_id, &mut identifier).map_err(|_| TopicError::InboxId)?;
         Topic::from_identifier(TopicKind::IdentityUpdate, &identifier)
     }
 
-    /// The kind.
+    /// Returns the topic's kind.
     #[must_use]
     pub const fn kind(&self) -> TopicKind {
         self.kind
     }
 
-    /// The identifier, without the kind byte.
+    /// Returns the topic's identifier, without the kind byte.
     #[must_use]
     pub fn identifier(&self) -> &[u8] {
         &self.as_bytes()[1..]
     }
 
-    /// Kind byte and identifier, as the wire carries them.
+    /// Returns the topic's wire encoding: the kind byte followed by the identifier.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.padded[..=usize::from(self.identifier_bytes)]
     }
 
-    /// The Ed25519 key that must sign every envelope on this topic, or `None` if anybody may publish to it.
+    /// Returns the Ed25519 key that must sign every envelope on this topic, or `None` if the topic requires
+    /// no signature.
     #[must_use]
     pub fn signing_key(&self) -> Option<[u8; KEY_BYTES]> {
         self.identifier()
@@ -213,7 +224,7 @@ impl Topic {
             .filter(|_| self.kind.may_be_signed())
     }
 
-    /// The wire message.
+    /// Converts the topic to its protobuf message.
     #[must_use]
     pub fn to_wire(&self) -> wire::Topic {
         wire::Topic {

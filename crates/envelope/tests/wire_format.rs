@@ -8,7 +8,7 @@ use prost_types::{
     field_descriptor_proto::{Label, Type},
 };
 
-/// The fields that the newest edition adds.
+/// The fields added by the newest edition of the contract, as pairs of message name and field line.
 const NEWEST_EDITION: [(&str, &str); 6] = [
     ("GroupMessage", "4 bytes signature"),
     (
@@ -21,7 +21,8 @@ const NEWEST_EDITION: [(&str, &str); 6] = [
     ("SealedCommitLogEntry", "4 bytes signature"),
 ];
 
-/// Every message and enum of the contract: its name, then a line per field with number, presence, type, name and oneof.
+/// Every message and enum of the contract: its name, then a line per field with number, presence, type, name
+/// and oneof.
 const CONTRACT: &str = "\
 Cursor
   1 uint64 sequence_id

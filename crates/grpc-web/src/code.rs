@@ -14,7 +14,7 @@ pub enum Code {
     Unknown = 2,
     /// The request can never succeed unless it is changed.
     InvalidArgument = 3,
-    /// The time allowed ran out; the outcome is unknown.
+    /// The deadline expired; the outcome is unknown.
     DeadlineExceeded = 4,
     /// The requested resource does not exist.
     NotFound = 5,
@@ -24,7 +24,7 @@ pub enum Code {
     PermissionDenied = 7,
     /// A quota or a bounded buffer is full.
     ResourceExhausted = 8,
-    /// The system is not in the state the request needs.
+    /// The system is not in the state that the request requires.
     FailedPrecondition = 9,
     /// The request conflicts with a concurrent change. Read the state again and retry.
     Aborted = 10,
@@ -34,16 +34,16 @@ pub enum Code {
     Unimplemented = 12,
     /// An invariant of the service is broken.
     Internal = 13,
-    /// Try again later; the outcome is unknown.
+    /// The service is temporarily unavailable and the outcome is unknown. Retry later.
     Unavailable = 14,
     /// Stored data is lost or corrupt.
     DataLoss = 15,
-    /// The caller's credential is missing or not valid.
+    /// The caller's credential is missing or invalid.
     Unauthenticated = 16,
 }
 
 impl Code {
-    /// Every code, in the order of its number.
+    /// All status codes, in numeric order.
     pub const ALL: [Code; 17] = [
         Code::Ok,
         Code::Cancelled,
@@ -70,13 +70,13 @@ impl Code {
         self as u8
     }
 
-    /// The code of a number, or `None` above 16.
+    /// Returns the code with the given number, or `None` if the number is above 16.
     #[must_use]
     pub fn from_number(number: u32) -> Option<Code> {
         Code::ALL.get(usize::try_from(number).ok()?).copied()
     }
 
-    /// Parses a `grpc-status` value. An invalid value gives [`Code::Unknown`].
+    /// Parses a `grpc-status` value. Returns [`Code::Unknown`] if the value is invalid.
     #[must_use]
     pub fn from_header(value: &str) -> Code {
         let value = value.trim();
@@ -88,9 +88,9 @@ impl Code {
             .unwrap_or(Code::Unknown)
     }
 
-    /// The code a client assumes when a response carries an HTTP status and no gRPC status.
+    /// Returns the code a client assumes when a response has an HTTP status but no gRPC status.
     ///
-    /// The mapping is the one gRPC publishes for its clients; 200 without a status is [`Code::Unknown`] there too.
+    /// Follows gRPC's published mapping for clients, in which even 200 maps to [`Code::Unknown`].
     #[must_use]
     pub const fn from_http_status(http_status: u16) -> Code {
         match http_status {
@@ -103,7 +103,7 @@ impl Code {
         }
     }
 
-    /// The name in capitals, `INVALID_ARGUMENT`.
+    /// Returns the code's canonical name, such as `INVALID_ARGUMENT`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

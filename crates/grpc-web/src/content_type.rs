@@ -1,20 +1,20 @@
 //! Maps a `content-type` header to a gRPC-Web encoding.
 
-/// How the frames of a body are written.
+/// The wire encoding of a gRPC-Web body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Encoding {
     /// Raw bytes.
     Binary,
-    /// The frames in base64, for clients that cannot stream bytes.
+    /// Base64-encoded frames, for clients that cannot stream binary data.
     Text,
 }
 
 impl Encoding {
     /// Parses a `content-type` header, ignoring case and parameters.
     ///
-    /// Returns `None` except for `application/grpc-web`, `application/grpc-web-text` and their `+proto` forms. Other
-    /// types must not run an RPC, because browsers send some of them without a CORS preflight.
-    /// [`crate::head_frame`] has the one exception.
+    /// Returns `None` for anything but `application/grpc-web`, `application/grpc-web-text` and their `+proto`
+    /// forms. A request of any other type must not run an RPC, because browsers send some types without a
+    /// CORS preflight. The only exception is described in [`crate::head_frame`].
     #[must_use]
     pub fn from_content_type(header: &str) -> Option<Encoding> {
         let media_type = header.split(';').next().unwrap_or_default().trim();
@@ -28,7 +28,7 @@ impl Encoding {
         }
     }
 
-    /// The content type of a body in this encoding.
+    /// Returns the `content-type` value for a body in this encoding.
     #[must_use]
     pub const fn content_type(self) -> &'static str {
         match self {

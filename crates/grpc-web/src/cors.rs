@@ -1,7 +1,7 @@
 //! CORS headers that let a page on another origin call an RPC and read its status (API-285).
 //!
-//! These headers allow every origin, which is safe because the service uses no cookies. The Worker itself refuses the
-//! calls of an origin that the operator has not allowed: CORS would not stop a WebSocket.
+//! These headers allow every origin, which is safe because the service uses no cookies. The Worker itself
+//! rejects calls from origins that the operator has not allowed, since CORS would not stop a WebSocket.
 
 use std::borrow::Cow;
 
@@ -9,16 +9,17 @@ use std::borrow::Cow;
 pub const ROUTER_INSTANCE_HEADER: &str = "conclave-router-instance";
 /// The request header in which a publish declares the Router instance it expects.
 pub const EXPECTED_ROUTER_INSTANCE_HEADER: &str = "conclave-expected-router-instance";
-/// The request header that carries an agent's proof.
+/// The request header that carries an agent's signed proof of identity.
 pub const AGENT_HEADER: &str = "conclave-agent";
-/// The response header with the server's time, in seconds since the Unix epoch. Clients date their proofs by it.
+/// The response header that carries the server's time, in seconds since the Unix epoch. Clients use it to
+/// timestamp their proofs of identity.
 pub const NOW_HEADER: &str = "conclave-now";
 /// The header that identifies a request in the log.
 pub const REQUEST_ID_HEADER: &str = "x-request-id";
 
-/// The response headers a page of another origin may read.
+/// The response headers that a cross-origin page may read.
 pub const EXPOSED_HEADERS: &str = "grpc-status, grpc-message, grpc-status-details-bin, x-request-id, conclave-router-instance, conclave-now";
-/// The methods a page of another origin may use.
+/// The HTTP methods that a cross-origin page may use.
 pub const ALLOWED_METHODS: &str = "POST, OPTIONS";
 /// The allowed request headers if a preflight does not list any.
 pub const DEFAULT_ALLOWED_HEADERS: &str = "content-type, grpc-timeout, x-grpc-web, x-user-agent, authorization, \
@@ -54,7 +55,7 @@ pub fn preflight_headers(requested_headers: Option<&str>) -> [(&'static str, Cow
     ]
 }
 
-/// Whether a value is header names (RFC 9110 tokens), separated by commas and spaces.
+/// Returns whether `list` consists of header names (RFC 9110 tokens) separated by commas and spaces.
 fn is_header_list(list: &str) -> bool {
     !list.trim().is_empty()
         && list

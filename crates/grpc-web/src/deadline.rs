@@ -1,19 +1,19 @@
-//! Parses and formats the `grpc-timeout` header, which gives the time the caller will wait.
+//! Parses the `grpc-timeout` header, which specifies how long the caller will wait.
 
 use std::time::Duration;
 
-/// The most digits a timeout may have.
+/// Maximum number of digits in a `grpc-timeout` value.
 const MAX_DIGITS: usize = 8;
 
-/// A `grpc-timeout` that is not 1 to 8 digits and a unit.
+/// The error for a `grpc-timeout` value that is not 1 to 8 digits followed by a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("grpc-timeout is not 1 to 8 digits followed by one of H M S m u n")]
 pub struct InvalidTimeout;
 
-/// Reads a `grpc-timeout` header: 1 to 8 digits and one of `H M S m u n`.
+/// Parses a `grpc-timeout` header: 1 to 8 digits followed by one of the units `H M S m u n`.
 ///
 /// # Errors
-/// [`InvalidTimeout`] when the value has another form.
+/// [`InvalidTimeout`] if the value is malformed.
 pub fn parse(header: &str) -> Result<Duration, InvalidTimeout> {
     let header = header.trim();
     let unit = header.chars().next_back().ok_or(InvalidTimeout)?;

@@ -1,7 +1,7 @@
 //! Encodes and decodes the frames of a gRPC-Web body. Start at `FrameDecoder`.
 //!
-//! A frame is a flag byte, a four-byte length and the payload. Flag `0x80` marks the trailers, which end a response.
-//! Bit `0x01` marks a compressed payload, which is not supported.
+//! A frame is a flag byte, a four-byte length and the payload. Flag `0x80` marks the trailers, which end a
+//! response. Bit `0x01` marks a compressed payload, which is not supported.
 
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use prost::Message;
@@ -28,7 +28,7 @@ pub enum Frame {
     Trailers(Trailers),
 }
 
-/// A body that is not a sequence of frames, or exceeds a bound.
+/// An error from decoding a body that is not a valid sequence of frames or exceeds a size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// A frame has its compressed flag set.
@@ -37,29 +37,29 @@ pub enum FrameError {
     /// A flag byte has undefined bits set.
     #[error("a frame has the unknown flags {0:#04x}")]
     UnknownFlags(u8),
-    /// A payload is longer than its bound.
+    /// A payload exceeds its size limit.
     #[error("a message of {length} bytes is longer than {max} bytes")]
     TooLong {
         /// The declared length, in bytes.
         length: u64,
-        /// The bound, in bytes.
+        /// The size limit, in bytes.
         max: u64,
     },
-    /// The body ended within a frame.
+    /// The body ended in the middle of a frame.
     #[error("the body ends within a frame")]
     Truncated,
     /// Data follows the trailers.
     #[error("the body goes on after its trailers")]
     AfterTrailers,
-    /// A text body is not base64.
+    /// A text-encoded body is not valid base64.
     #[error("the body is not base64")]
     NotBase64,
 }
 
 impl FrameError {
-    /// Returns the status a server responds with: OUT_OF_RANGE for an oversized message and UNIMPLEMENTED for a
-    /// compressed one (API-281). Other errors are INTERNAL, gRPC's code for broken framing. The contract reserves
-    /// INVALID_ARGUMENT for the cases it lists, and a publish would need an error detail (API-223).
+    /// Returns the status a server responds with: OUT_OF_RANGE for an oversized message and UNIMPLEMENTED for
+    /// a compressed one (API-281). Other errors are INTERNAL, gRPC's code for broken framing. The contract
+    /// reserves INVALID_ARGUMENT for the cases it lists, and a publish would need an error detail (API-223).
     #[must_use]
     pub fn to_request_status(self) -> Status {
         match self {
@@ -84,10 +84,10 @@ impl FrameError {
     }
 }
 
-/// Appends the frame of a message.
+/// Encodes `message` and appends it to `out` as a frame.
 ///
 /// # Panics
-/// When the encoded message is longer than 2^32 - 1 bytes, which no caller's bound allows.
+/// If the encoded message is longer than 2^32 - 1 bytes, which every caller's size limit rules out.
 pub fn put_message(out: &mut BytesMut, message: &impl Message) {
     let length = message.encoded_len();
     out.reserve(HEADER_BYTES + length);
@@ -95,10 +95,10 @@ pub fn put_message(out: &mut BytesMut, message: &impl Message) {
     message.encode(out).expect("a BytesMut grows as needed");
 }
 
-/// Appends the frame of a message that is encoded already.
+/// Appends an already encoded message to `out` as a frame.
 ///
 /// # Panics
-/// When it is longer than 2^32 - 1 bytes.
+/// If the message is longer than 2^32 - 1 bytes.
 pub fn put_encoded(out: &mut BytesMut, encoded: &[u8]) {
     out.reserve(HEADER_BYTES + encoded.len());
     put_header(out, 0, encoded.len());
@@ -110,10 +110,10 @@ pub(crate) fn put_message_header(out: &mut BytesMut, length: usize) {
     put_header(out, 0, length);
 }
 
-/// Appends the frame of the trailers.
+/// Appends `trailers` to `out` as a trailer frame.
 ///
 /// # Panics
-/// When they are longer than 2^32 - 1 bytes.
+/// If the encoded trailers are longer than 2^32 - 1 bytes.
 pub fn put_trailers(out: &mut BytesMut, trailers: &Trailers) {
     let payload = trailers.encode();
     out.reserve(HEADER_BYTES + payload.len());
@@ -178,15 +178,15 @@ pub fn seal(frames: BytesMut, encoding: Encoding) -> Bytes {
 
 /// Decodes frames incrementally. Handles any input, with the same result however the body is split.
 ///
-/// After each [`push`](Self::push), call [`next_frame`](Self::next_frame) until it returns `None`. The decoder then
-/// buffers at most one incomplete frame, within the size limit. Call [`finish`](Self::finish) when the body ends. After
-/// an error, the buffer is dropped and every call returns that error.
+/// After each [`push`](Self::push), call [`next_frame`](Self::next_frame) until it returns `None`. The
+/// decoder then buffers at most one incomplete frame, within the size limit. Call [`finish`](Self::finish)
+/// when the body ends. After an error, the buffer is dropped and every call returns that error.
 #[derive(Debug)]
 pub struct FrameDecoder {
     max_message_bytes: usize,
     text: Option<TextDecoder>,
     buffer: BytesMut,
-    /// Base64 decoding failed. The error is reported after the frames that precede it.
+    /// Whether base64 decoding has failed. The error is reported after the frames that precede it.
     text_failed: bool,
     ended: bool,
     failure: Option<FrameError>,
@@ -211,7 +211,7 @@ impl FrameDecoder {
         self.max_message_bytes = 0;
     }
 
-    /// The bytes received and not yet returned as a frame.
+    /// Returns the number of bytes received but not yet returned as a frame.
     #[must_use]
     pub fn buffered_bytes(&self) -> usize {
         self.buffer.len()
@@ -228,7 +228,7 @@ impl FrameDecoder {
         }
     }
 
-    /// Like [`push`](Self::push), but reuses the memory of a binary piece that starts at a frame boundary.
+    /// Like [`push`](Self::push), but avoids a copy if the chunk is binary and starts at a frame boundary.
     pub fn push_bytes(&mut self, piece: Bytes) {
         if self.text.is_none() && self.failure.is_none() && self.buffer.is_empty() {
             self.buffer = piece.into();
@@ -237,10 +237,10 @@ impl FrameDecoder {
         }
     }
 
-    /// The next whole frame, or `None` until more is pushed.
+    /// Returns the next complete frame, or `None` if more input is needed.
     ///
     /// # Errors
-    /// [`FrameError`] at the first frame that cannot be read.
+    /// [`FrameError`] at the first frame that cannot be decoded.
     pub fn next_frame(&mut self) -> Result<Option<Frame>, FrameError> {
         if let Some(failure) = self.failure {
             return Err(failure);
@@ -286,7 +286,7 @@ impl FrameDecoder {
         self.buffer.advance(HEADER_BYTES);
         let payload = self.buffer.split_to(length).freeze();
         if self.buffer.len() < length {
-            // Otherwise the rest would keep the payload's memory allocated.
+            // Copy the remaining bytes, which would otherwise keep the payload's allocation alive.
             self.buffer = BytesMut::from(&self.buffer[..]);
         }
         Ok(Some(if kind == Kind::Trailers {
@@ -304,10 +304,11 @@ impl FrameDecoder {
     }
 }
 
-/// Decodes exactly one frame, such as a WebSocket message.
+/// Decodes input that consists of exactly one frame, such as a WebSocket message.
 ///
 /// # Errors
-/// [`FrameError`] for any other input. Extra frames give [`FrameError::AfterTrailers`] or [`FrameError::Truncated`].
+/// [`FrameError`] for any other input. Extra frames result in [`FrameError::AfterTrailers`] or
+/// [`FrameError::Truncated`].
 pub fn decode_single(bytes: impl Into<Bytes>, max_message_bytes: usize) -> Result<Frame, FrameError> {
     let mut decoder = FrameDecoder::new(Encoding::Binary, max_message_bytes);
     decoder.push_bytes(bytes.into());

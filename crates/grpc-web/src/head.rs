@@ -1,6 +1,7 @@
-//! Decides from the head of an HTTP response whether a call has already failed.
+//! Determines from the status and headers of an HTTP response whether a call has already failed.
 //!
-//! The TypeScript client has the same rule in `endOfHead`. Both are tested against `tests/support/status_by_head.txt`.
+//! The TypeScript client implements the same rule in `endOfHead`. Both are tested against
+//! `tests/support/status_by_head.txt`.
 
 use crate::{
     Code, Encoding, Status, Trailers,
@@ -8,8 +9,8 @@ use crate::{
 };
 
 impl Status {
-    /// The failure that the head of a response shows, for a call in binary frames. `None` if the status follows in the
-    /// body. `header` looks up a header by its name in lower case.
+    /// Returns the failure indicated by the HTTP status and headers of a response to a binary-encoded call,
+    /// or `None` if the status follows in the body. `header` looks up a header by its lower-case name.
     pub fn from_head<'a>(http_status: u16, header: impl Fn(&str) -> Option<&'a str>) -> Option<Status> {
         let mut trailers = Trailers::default();
         for name in [GRPC_STATUS, GRPC_MESSAGE, GRPC_STATUS_DETAILS] {
@@ -19,7 +20,8 @@ impl Status {
         }
         let encoding = header("content-type").and_then(Encoding::from_content_type);
         match (trailers.status(), http_status) {
-            // After OK in the headers, the message and the real status are still to come.
+            // An OK status in the headers does not end the call: the message and the real status still follow
+            // in the body.
             (Some(status), _) if !status.is_ok() => Some(status),
             (_, 200) if encoding == Some(Encoding::Binary) => None,
             (_, 200) => Some(Status::unknown("the backend's answer is not gRPC-Web")),

@@ -1,7 +1,8 @@
 //! The *head frame*: a call's headers, sent before its message (docs/decisions/0012-streams-on-the-wire.md).
 //!
-//! A page sends one where HTTP headers would cause a CORS preflight, and on a WebSocket, whose messages have no headers.
-//! The frame has the flag `0x40`, and lines like a trailer frame. Start at [`CallHead::split`].
+//! A web page sends a head frame where HTTP headers would trigger a CORS preflight, and on a WebSocket, whose
+//! messages have no headers. The frame has the flag `0x40` and contains `name:value` lines, like a trailer
+//! frame. Start at [`CallHead::split`].
 
 use bytes::{BufMut as _, BytesMut};
 
@@ -11,12 +12,14 @@ use crate::{
     frame::{HEADER_BYTES, put_header},
 };
 
-/// The longest head frame, in bytes. The longest token and the longest proof fit together.
+/// Maximum size of a head frame, in bytes. Large enough for the longest token and the longest agent proof
+/// together.
 pub const HEAD_BYTES_MAX: usize = 16 << 10;
 const LINES_MAX: usize = 16;
 const FLAG: u8 = 0x40;
 
-/// The only headers that a frame can set. Browsers and proxies vouch for others, such as `origin` and `cf-connecting-ip`.
+/// The only headers that a head frame may set. Others, such as `origin` and `cf-connecting-ip`, can be
+/// trusted only when a browser or proxy sets them.
 const SETTABLE_HEADERS: [&str; 5] = [
     "authorization",
     "grpc-timeout",
@@ -25,8 +28,9 @@ const SETTABLE_HEADERS: [&str; 5] = [
     EXPECTED_ROUTER_INSTANCE_HEADER,
 ];
 
-/// Whether a `content-type` announces a body that starts with a head frame: `text/plain; format=grpc-web`. A script can
-/// send this type without a preflight. An HTML form cannot send it at all.
+/// Returns whether `content_type` is `text/plain; format=grpc-web`, which marks a body that starts with a
+/// head frame. A script can send this type without a CORS preflight, whereas an HTML form cannot send it at
+/// all.
 #[must_use]
 pub fn is_announced_by(content_type: &str) -> bool {
     let mut parts = content_type.split(';').map(str::trim);
@@ -36,29 +40,29 @@ pub fn is_announced_by(content_type: &str) -> bool {
         && parts.any(|part| part.eq_ignore_ascii_case("format=grpc-web"))
 }
 
-/// Why bytes do not start with a valid head frame.
+/// The reason why the input does not start with a valid head frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HeadError {
-    /// The first frame is of another kind.
+    /// The first frame is not a head frame. Contains its flag byte.
     #[error("expected a head frame, got a frame with the flags {0:#04x}")]
     OtherFrame(u8),
-    /// The bytes end within the frame.
+    /// The input ends in the middle of the frame.
     #[error("the head frame is incomplete")]
     Truncated,
-    /// The frame exceeds a limit.
+    /// The frame has too many bytes or too many lines.
     #[error("the head frame has more than {HEAD_BYTES_MAX} bytes or {LINES_MAX} lines")]
     TooLong,
 }
 
-/// The head frame of a request.
+/// A parsed head frame, which carries a call's headers ahead of its message.
 #[derive(Clone, PartialEq, Eq)]
 pub struct CallHead(Trailers);
 
 impl CallHead {
-    /// Parses the head frame at the start of `bytes`. Also returns the frame's length in bytes.
+    /// Parses the head frame at the start of `bytes`, and returns it with its length in bytes.
     ///
     /// # Errors
-    /// [`HeadError`] if there is no such frame.
+    /// [`HeadError`] if `bytes` does not start with a valid head frame.
     pub fn split(bytes: &[u8]) -> Result<(Self, usize), HeadError> {
         let (&[flags, length @ ..], rest) = bytes
             .split_first_chunk::<HEADER_BYTES>()
@@ -81,14 +85,16 @@ impl CallHead {
         Ok((Self(Trailers::decode(lines)), HEADER_BYTES + length))
     }
 
-    /// The headers that the frame has and may set. Their values are printable ASCII.
+    /// Returns the headers in the frame, skipping any that a head frame is not allowed to set. The values are
+    /// printable ASCII.
     pub fn headers(&self) -> impl Iterator<Item = (&'static str, &str)> {
         SETTABLE_HEADERS
             .into_iter()
             .filter_map(|name| Some((name, self.0.get(name)?)))
     }
 
-    /// The number and the path of a call on a WebSocket.
+    /// Returns the id and method path of a call made over a WebSocket, or `None` if either is missing or the
+    /// id is not a number.
     #[must_use]
     pub fn socket_call(&self) -> Option<(u32, &str)> {
         self.0.get("id")?.parse().ok().zip(self.0.get("path"))
@@ -96,7 +102,7 @@ impl CallHead {
 }
 
 impl std::fmt::Debug for CallHead {
-    // The lines may have a token.
+    // Omits the header lines, because they may contain a bearer token.
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.debug_struct("CallHead").finish_non_exhaustive()
     }

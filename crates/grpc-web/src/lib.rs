@@ -1,8 +1,8 @@
 #![forbid(unsafe_code)]
 //! gRPC-Web without I/O: frames, trailers, status, deadlines and content types.
 //!
-//! This crate never reads a socket, a clock or a source of randomness. The owner of the connection passes bytes in and
-//! sends the bytes it gets back.
+//! This crate never reads a socket, a clock or a source of randomness. The code that owns the connection
+//! passes in the bytes it receives and sends the bytes that are returned.
 //!
 //! - [`code`], [`status`]: the result of an RPC, with its error details;
 //! - [`content_type`]: detects a peer's gRPC-Web encoding;
@@ -10,8 +10,9 @@
 //! - [`relay`]: parses the body for a proxy that forwards it;
 //! - [`deadline`]: the `grpc-timeout` header;
 //! - [`cors`]: the headers for cross-origin requests;
-//! - [`head_frame`], [`socket_calls`]: our extensions for calls without a preflight, and on a WebSocket;
-//! - [`server`]: the server's side of a call. Start here.
+//! - [`head_frame`], [`socket_calls`]: our extensions for calls without a CORS preflight and for calls over a
+//!   WebSocket;
+//! - [`server`]: the server side of a call. Start here.
 
 pub mod code;
 pub mod content_type;

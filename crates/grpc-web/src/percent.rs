@@ -2,8 +2,8 @@
 
 use percent_encoding::{percent_decode_str, percent_encode_byte};
 
-/// Encodes a `grpc-message`: `%` and all bytes outside printable ASCII become `%XX`. So does a leading or trailing
-/// space, because header parsers trim it.
+/// Encodes a `grpc-message`: `%` and all bytes outside printable ASCII become `%XX`. So does a leading or
+/// trailing space, because header parsers trim it.
 ///
 /// Truncates the output to `max_bytes` at a character boundary.
 pub(crate) fn encode(message: &str, max_bytes: usize) -> String {
@@ -33,8 +33,8 @@ pub(crate) fn encode(message: &str, max_bytes: usize) -> String {
     out
 }
 
-/// Decodes a `grpc-message`. Keeps invalid escapes and replaces invalid UTF-8, because a malformed message must not
-/// hide the status code.
+/// Decodes a `grpc-message`. Keeps invalid escapes and replaces invalid UTF-8, because a malformed message
+/// must not hide the status code.
 pub(crate) fn decode(header: &str) -> String {
     percent_decode_str(header).decode_utf8_lossy().into_owned()
 }

@@ -1,7 +1,7 @@
 //! Forwards the messages of a body as they arrive, and extracts the trailers. Start at `FrameRelay`.
 //!
-//! Native gRPC and binary gRPC-Web use the same message framing, so a proxy between them need not buffer messages. Only
-//! the trailer frame is buffered, up to its size limit.
+//! Native gRPC and binary gRPC-Web use the same message framing, so a proxy between them need not buffer
+//! messages. Only the trailer frame is buffered, up to its size limit.
 
 use bytes::{Buf as _, Bytes, BytesMut};
 
@@ -10,7 +10,7 @@ use crate::{
     frame::{HEADER_BYTES, Kind, MAX_TRAILER_BYTES, kind_and_length},
 };
 
-/// The next part of a body.
+/// A part of a body, as returned by `FrameRelay::next_piece`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Piece {
     /// Unchanged bytes of one or more messages, possibly partial, including frame headers.
@@ -19,7 +19,7 @@ pub enum Piece {
     Trailers(Trailers),
 }
 
-/// The position of the next byte in the body.
+/// Where the next input byte falls in the body's framing.
 #[derive(Debug)]
 enum State {
     /// In a frame header, with the number of bytes received. 0 means between two frames.
@@ -32,7 +32,8 @@ enum State {
     End,
 }
 
-/// Tracks frames without buffering messages. Handles any input, with the same result however the body is split.
+/// Tracks frames without buffering messages. Handles any input, with the same result however the body is
+/// split.
 ///
 /// After an error, do not forward the rest of the body.
 #[derive(Debug)]
@@ -42,8 +43,8 @@ pub struct FrameRelay {
 }
 
 impl FrameRelay {
-    /// Creates a relay that rejects a message over `max_message_bytes` before forwarding any of its payload. Compressed
-    /// messages are forwarded; the receiver decides whether to accept them.
+    /// Creates a relay that rejects a message over `max_message_bytes` before forwarding any of its payload.
+    /// Compressed messages are forwarded; the receiver decides whether to accept them.
     #[must_use]
     pub fn new(max_message_bytes: usize) -> FrameRelay {
         FrameRelay {
@@ -52,22 +53,22 @@ impl FrameRelay {
         }
     }
 
-    /// Whether the body may end here: every frame so far is whole.
+    /// Returns whether every frame so far is complete, so that the body may end here.
     #[must_use]
     pub fn is_between_frames(&self) -> bool {
         matches!(self.state, State::Header(_, 0) | State::End)
     }
 
-    /// Whether the trailers have come.
+    /// Returns whether the trailers have been received.
     #[must_use]
     pub fn has_ended(&self) -> bool {
         matches!(self.state, State::End)
     }
 
-    /// Takes the next piece from the front of `input`; `None` when `input` is used up.
+    /// Takes the next piece from the front of `input`, or returns `None` once `input` is exhausted.
     ///
     /// # Errors
-    /// [`FrameError`] at the first frame that cannot be passed on.
+    /// [`FrameError`] at the first frame that cannot be forwarded.
     pub fn next_piece(&mut self, input: &mut Bytes) -> Result<Option<Piece>, FrameError> {
         let passed = self.message_bytes(input)?;
         if passed > 0 {
@@ -76,7 +77,8 @@ impl FrameRelay {
         self.trailers(input)
     }
 
-    /// Counts the leading bytes of `input` that belong to messages.
+    /// Advances the parser over the leading bytes of `input` that belong to message frames, and returns their
+    /// count.
     fn message_bytes(&mut self, input: &[u8]) -> Result<usize, FrameError> {
         let mut passed = 0;
         while let Some(next) = input.get(passed) {

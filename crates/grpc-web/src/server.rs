@@ -4,9 +4,9 @@
 //! 2. [`UnaryRequest`] reads a body with one message ([`crate::FrameDecoder`] reads a request stream);
 //! 3. [`unary_response`], or [`FrameJoiner`] for a stream, writes the response.
 //!
-//! The caller must read the whole request body before sending an early error, or a client that is still uploading sees
-//! a network failure. It must never set `content-length` on a response with a body. A call that fails before its first
-//! message has no body: see [`trailers_only`].
+//! The caller must read the whole request body before sending an early error, or a client that is still
+//! uploading sees a network failure. It must never set `content-length` on a response with a body. A call
+//! that fails before its first message has no body: see [`trailers_only`].
 
 use std::time::Duration;
 
@@ -14,17 +14,19 @@ use bytes::{Bytes, BytesMut};
 
 use crate::{Encoding, Frame, FrameDecoder, FrameError, Status, Trailers, cors, deadline, frame};
 
-/// Target size of a stream chunk, in bytes before base64. Frames are joined because each chunk has a high fixed cost.
+/// Target size of a stream chunk, in bytes before base64. Frames are joined because each chunk has a high
+/// fixed cost.
 pub const JOINED_CHUNK_BYTES: usize = 32 * 1024;
 
 /// The HTTP status of every response that runs, or would have run, an RPC.
 pub const RESPONSE_HTTP_STATUS: u16 = 200;
 
-/// A proxy sets this request header to promise that it ends a bidirectional call on reading the trailer frame. The
-/// server can then keep the connection open until the status has arrived, without delaying the client.
+/// The request header with which a proxy promises to end a bidirectional call as soon as it reads the trailer
+/// frame. The server can then keep the connection open until the status has been delivered, without delaying
+/// the client.
 pub const ENDS_AT_TRAILERS_HEADER: &str = "conclave-ends-at-trailers";
 
-/// The parts of an HTTP request that decide whether it is a call.
+/// The parts of an HTTP request that determine whether it is a valid gRPC-Web call.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RequestHead<'a> {
     /// The HTTP method.
@@ -44,19 +46,19 @@ pub struct RequestHead<'a> {
 pub struct Accepted {
     /// The encoding of both the request and the response.
     pub encoding: Encoding,
-    /// How long the caller waits.
+    /// How long the caller will wait, from the `grpc-timeout` header.
     pub timeout: Option<Duration>,
 }
 
 /// How to reject a request before it reaches an RPC handler.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// Answer with this HTTP status and the CORS headers, without a body: the peer does not speak gRPC-Web.
+    /// Respond with this HTTP status, the CORS headers and no body, because the peer does not speak gRPC-Web.
     Http {
-        /// 405 or 415.
+        /// The HTTP status: 405 (wrong method) or 415 (wrong content type).
         status: u16,
     },
-    /// Answer with a gRPC status.
+    /// Respond with a gRPC status.
     Call {
         /// The encoding of the response.
         encoding: Encoding,
@@ -66,12 +68,13 @@ pub enum Refusal {
 }
 
 impl RequestHead<'_> {
-    /// Decides whether a request is a call.
+    /// Checks that the request is a valid gRPC-Web call, and returns its encoding and timeout.
     ///
     /// # Errors
-    /// [`Refusal::Http`] 405 for a method other than POST and 415 for a content type that is not gRPC-Web;
-    /// [`Refusal::Call`] UNIMPLEMENTED for a `grpc-encoding` or `content-encoding` other than identity (API-281) and
-    /// INTERNAL for a `grpc-timeout` that cannot be read, as for any other broken framing.
+    /// - [`Refusal::Http`] with 405 for a method other than POST, or 415 for a content type other than
+    ///   gRPC-Web.
+    /// - [`Refusal::Call`] with UNIMPLEMENTED for a `grpc-encoding` or `content-encoding` other than identity
+    ///   (API-281), or INTERNAL for a malformed `grpc-timeout`, as for any other broken framing.
     pub fn check(&self) -> Result<Accepted, Refusal> {
         if self.method != "POST" {
             return Err(Refusal::Http { status: 405 });
@@ -103,8 +106,8 @@ fn is_compression(name: &str) -> bool {
 
 /// Reads the single message of a request body incrementally.
 ///
-/// Consumes the whole body even after an error, and buffers only the message. Errors are reported at the end, when it
-/// is safe to respond.
+/// Consumes the whole body even after an error, and buffers only the message. Errors are reported at the end,
+/// when it is safe to respond.
 #[derive(Debug)]
 pub struct UnaryRequest {
     decoder: FrameDecoder,
@@ -152,8 +155,8 @@ impl UnaryRequest {
     /// Returns the encoded message after the body has ended. Its length is the request's wire length.
     ///
     /// # Errors
-    /// OUT_OF_RANGE for a message over the limit; UNIMPLEMENTED for a compressed message, several messages or none;
-    /// INTERNAL for broken framing.
+    /// OUT_OF_RANGE for a message over the limit; UNIMPLEMENTED for a compressed message, several messages or
+    /// none; INTERNAL for broken framing.
     pub fn finish(mut self) -> Result<Bytes, Status> {
         if self.failure.is_none()
             && let Err(error) = self.decoder.finish()
@@ -179,20 +182,22 @@ fn several_messages() -> Status {
     Status::unimplemented("the method takes exactly one message, not several")
 }
 
-/// Returns the content type and CORS headers for every response, including errors. The caller may add more, but not
-/// `content-length`.
+/// Returns the content type and CORS headers for every response, including errors. The caller may add more,
+/// but not `content-length`.
 #[must_use]
 pub fn response_headers(encoding: Encoding) -> [(&'static str, &'static str); 3] {
     let [origin, exposed] = cors::RESPONSE_HEADERS;
     [("content-type", encoding.content_type()), origin, exposed]
 }
 
-/// The whole body of a unary response in one chunk: the encoded message and OK, or a trailer frame with the error.
+/// Builds the entire body of a unary response as one chunk: either the encoded message followed by an OK
+/// status, or a trailer frame with the error.
 ///
-/// A message longer than `max_response_bytes` becomes OUT_OF_RANGE; it is never cut (API-282, API-283).
+/// A message longer than `max_response_bytes` results in OUT_OF_RANGE and is never truncated (API-282,
+/// API-283).
 ///
 /// # Panics
-/// Never, for a `max_response_bytes` below 4 GiB.
+/// Never, provided that `max_response_bytes` is below 4 GiB.
 #[must_use]
 pub fn unary_response(
     encoding: Encoding,
@@ -215,14 +220,15 @@ pub fn unary_response(
 /// Space for the frame header and trailers of a successful unary response.
 const AROUND_BYTES: usize = 64;
 
-/// Returns the bytes before and after a message of `length` bytes in a [`unary_response`], for a message stored
-/// elsewhere. Not for [`Encoding::Text`], because base64 does not align with frame boundaries.
+/// Returns the bytes that precede and follow a message of `length` bytes in a [`unary_response`], for use
+/// when the message is held in a separate buffer. Cannot be used with [`Encoding::Text`], because base64 does
+/// not align with frame boundaries.
 ///
 /// # Errors
-/// [`MessageTooLong`] over `max_response_bytes`.
+/// [`MessageTooLong`] if `length` exceeds `max_response_bytes`.
 ///
 /// # Panics
-/// Never, for a `max_response_bytes` below 4 GiB.
+/// Never, provided that `max_response_bytes` is below 4 GiB.
 pub fn unary_response_around(
     length: usize,
     max_response_bytes: usize,
@@ -243,9 +249,11 @@ pub fn unary_response_around(
 /// Largest status sent as HTTP headers, in bytes. Common proxies reject response headers above 4 KiB.
 pub const TRAILERS_ONLY_BYTES_MAX: usize = 3 * 1024;
 
-/// The HTTP headers that carry the status of a call that failed before its first message (API-285). The response has no body.
+/// Returns the HTTP headers that carry the status of a call that failed before its first message (API-285).
+/// Such a response has no body.
 ///
-/// `None` for a status above [`TRAILERS_ONLY_BYTES_MAX`]: send [`error_response`] as the body instead.
+/// Returns `None` if the status exceeds [`TRAILERS_ONLY_BYTES_MAX`]. In that case, send [`error_response`] as
+/// the body instead.
 #[must_use]
 pub fn trailers_only(status: &Status) -> Option<Trailers> {
     let trailers = Trailers::from_status(status);
@@ -264,18 +272,19 @@ pub fn error_response(encoding: Encoding, status: &Status) -> Bytes {
     frame::seal(frames, encoding)
 }
 
-/// A response message exceeds the size limit.
+/// The error for a response message that exceeds the size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a response message of {length} bytes is longer than {max_message_bytes} bytes")]
 pub struct MessageTooLong {
-    /// Its length in bytes.
+    /// The length of the message, in bytes.
     pub length: usize,
-    /// The most bytes a message may have.
+    /// The maximum message size, in bytes.
     pub max_message_bytes: usize,
 }
 
 impl MessageTooLong {
-    /// Converts to OUT_OF_RANGE, for calls in which the client can ask for less (API-282, API-283).
+    /// Converts the error to an OUT_OF_RANGE status, for calls in which the client can request less data
+    /// (API-282, API-283).
     #[must_use]
     pub fn out_of_range(self) -> Status {
         Status::out_of_range(self.to_string())
@@ -284,8 +293,8 @@ impl MessageTooLong {
 
 /// Joins encoded response messages into chunks of about [`JOINED_CHUNK_BYTES`].
 ///
-/// Push the available messages until [`is_full`](Self::is_full), then send the result of [`take`](Self::take). A frame
-/// longer than a chunk is not split.
+/// Push the available messages until [`is_full`](Self::is_full), then send the result of
+/// [`take`](Self::take). A frame longer than a chunk is not split.
 #[derive(Debug)]
 pub struct FrameJoiner {
     encoding: Encoding,
@@ -304,10 +313,10 @@ impl FrameJoiner {
         }
     }
 
-    /// Adds an encoded message.
+    /// Buffers an encoded message as a frame.
     ///
     /// # Errors
-    /// [`MessageTooLong`] if the message exceeds the limit. It is then not added.
+    /// [`MessageTooLong`] if the message exceeds the limit, in which case it is not added.
     pub fn push(&mut self, encoded: &[u8]) -> Result<(), MessageTooLong> {
         if encoded.len() > self.max_message_bytes {
             return Err(MessageTooLong {

@@ -1,39 +1,42 @@
-//! Limits the unary calls on one WebSocket (docs/decisions/0012-streams-on-the-wire.md). Start at [`CallBudget`].
+//! Limits the unary calls on one WebSocket (docs/decisions/0012-streams-on-the-wire.md). Start at
+//! [`CallBudget`].
 
 /// The subprotocol of a Subscribe WebSocket that starts with a head frame and can carry calls.
 pub const SUBPROTOCOL: &str = "conclave.calls";
-/// The calls that may be unanswered at once.
+/// Maximum number of calls in flight on one WebSocket.
 pub const RUNNING_MAX: u32 = 8;
-/// The longest call with its head frame, in bytes. Longer calls use HTTP.
+/// Maximum size of a call on a WebSocket, including its head frame, in bytes. Larger calls use HTTP.
 pub const CALL_BYTES_MAX: usize = 128 << 10;
 
-/// A call that breaks the rules of the socket. It ends the stream.
+/// The reason why a call on a WebSocket was rejected. Any of these violations ends the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallRefused {
-    /// See [`CALL_BYTES_MAX`].
+    /// The call is larger than [`CALL_BYTES_MAX`].
     #[error("a call on a WebSocket may have {CALL_BYTES_MAX} bytes")]
     TooLong,
-    /// See [`RUNNING_MAX`].
+    /// [`RUNNING_MAX`] calls are already in flight.
     #[error("a WebSocket runs {RUNNING_MAX} calls at once")]
     TooMany,
-    /// The client was told to stop.
+    /// The socket's call budget is exhausted, and the client has already been told to stop sending calls.
     #[error("this WebSocket takes no more calls")]
     Spent,
 }
 
-/// Counts the calls of one socket.
+/// Limits the number of calls on one WebSocket, both in total and in flight.
 ///
-/// The budget is spent after a number of calls, because they share one invocation's subrequests. It is also spent after
-/// the first failed call. Retries then use HTTP, where a proxy sees the refusals and can slow the caller.
+/// The total is limited because all calls share the subrequest quota of one Worker invocation. The first
+/// failed call also exhausts the budget, so that retries use HTTP, where a proxy can see the rejections and
+/// throttle the caller.
 #[derive(Debug)]
 pub struct CallBudget {
-    /// Includes room for the calls that are on their way when the client is told to stop.
+    /// The number of calls still allowed, including an allowance for those already in flight when the client
+    /// is told to stop.
     left: u32,
     running: u32,
 }
 
 impl CallBudget {
-    /// A budget of `calls` calls. With 0, every call is refused.
+    /// Creates a budget of `calls` calls. With 0, every call is rejected.
     #[must_use]
     pub fn new(calls: u32) -> Self {
         let left = if calls == 0 {
@@ -44,10 +47,10 @@ impl CallBudget {
         Self { left, running: 0 }
     }
 
-    /// Counts a call of `bytes` bytes that has arrived.
+    /// Records the arrival of a call of `bytes` bytes.
     ///
     /// # Errors
-    /// [`CallRefused`], which a client that keeps the rules never gets.
+    /// [`CallRefused`] if the call exceeds a limit, which never happens to a well-behaved client.
     pub fn begin(&mut self, bytes: usize) -> Result<(), CallRefused> {
         if bytes > CALL_BYTES_MAX {
             return Err(CallRefused::TooLong);
@@ -60,7 +63,7 @@ impl CallBudget {
         Ok(())
     }
 
-    /// Counts the answer to a call.
+    /// Records that a call has been answered. A failed call exhausts the budget.
     pub fn end(&mut self, has_succeeded: bool) {
         self.running = self.running.saturating_sub(1);
         if !has_succeeded {
@@ -68,7 +71,8 @@ impl CallBudget {
         }
     }
 
-    /// Whether the client must be told to stop.
+    /// Returns whether the budget is exhausted, in which case the client must be told to stop sending calls
+    /// on this socket.
     #[must_use]
     pub fn is_spent(&self) -> bool {
         self.left <= RUNNING_MAX

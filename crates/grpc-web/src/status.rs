@@ -7,8 +7,8 @@ use crate::Code;
 
 /// The outcome of an RPC.
 ///
-/// `details` is empty or the encoded `google.rpc.Status` of `grpc-status-details-bin`, which repeats `code` and
-/// `message`.
+/// `details` is empty or the encoded `google.rpc.Status` of `grpc-status-details-bin`, which repeats `code`
+/// and `message`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{code}: {message}")]
 pub struct Status {
@@ -23,7 +23,7 @@ pub struct Status {
 /// One typed detail of a [`Status`]: a `google.protobuf.Any`.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Detail {
-    /// `type.googleapis.com/` and the full name of the message.
+    /// The type of the detail: `type.googleapis.com/` followed by the message's full name.
     #[prost(string, tag = "1")]
     pub type_url: String,
     /// The encoded message.
@@ -73,7 +73,7 @@ constructors! {
 }
 
 impl Status {
-    /// A status without details.
+    /// Creates a status without details.
     #[must_use]
     pub fn new(code: Code, message: impl Into<String>) -> Status {
         Status {
@@ -83,7 +83,7 @@ impl Status {
         }
     }
 
-    /// Success.
+    /// Creates an OK status.
     #[must_use]
     pub fn ok() -> Status {
         Status::new(Code::Ok, "")
@@ -112,7 +112,7 @@ impl Status {
         self
     }
 
-    /// The details, in order. Empty when there are none or they do not decode.
+    /// Returns the details in order, or an empty list if there are none or they fail to decode.
     #[must_use]
     pub fn decode_details(&self) -> Vec<Detail> {
         RpcStatus::decode(self.details.clone())
@@ -120,7 +120,7 @@ impl Status {
             .unwrap_or_default()
     }
 
-    /// The first detail of a type, encoded.
+    /// Returns the encoded value of the first detail with the given `type_url`.
     #[must_use]
     pub fn detail(&self, type_url: &str) -> Option<Bytes> {
         self.decode_details()

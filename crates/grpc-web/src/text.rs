@@ -8,21 +8,21 @@ use bytes::{BufMut as _, BytesMut};
 /// Characters in the smallest base64 group that decodes on its own.
 const QUANTUM: usize = 4;
 
-/// A body that is not base64.
+/// The error for a body that is not valid base64.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the body is not base64")]
 pub struct InvalidBase64;
 
-/// Reads base64 that arrives in pieces.
+/// An incremental base64 decoder.
 #[derive(Debug, Default)]
 pub struct TextDecoder {
-    /// The characters after the last whole quantum.
+    /// The characters left over after the last complete four-character group.
     pending: Vec<u8>,
 }
 
 impl TextDecoder {
-    /// Decodes all complete four-character groups into `out`. Groups before an invalid one are still appended, so the
-    /// result does not depend on how the body was split.
+    /// Decodes all complete four-character groups into `out`. Groups before an invalid one are still
+    /// appended, so the result does not depend on how the body was split.
     ///
     /// # Errors
     /// [`InvalidBase64`] at the first invalid group.
@@ -41,14 +41,15 @@ impl TextDecoder {
         Ok(())
     }
 
-    /// Whether every character so far belongs to a whole quantum.
+    /// Returns whether the input so far ends on a complete four-character group.
     #[must_use]
     pub fn is_at_boundary(&self) -> bool {
         self.pending.is_empty()
     }
 }
 
-/// Decodes one padded text of whole quanta.
+/// Decodes a run of complete four-character groups into `out`. Only the last group may be padded. On error,
+/// the groups before the invalid one are still appended.
 fn decode_part(part: &[u8], out: &mut BytesMut) -> Result<(), InvalidBase64> {
     if let Ok(bytes) = STANDARD.decode(part) {
         out.put_slice(&bytes);
@@ -60,7 +61,7 @@ fn decode_part(part: &[u8], out: &mut BytesMut) -> Result<(), InvalidBase64> {
     Ok(())
 }
 
-/// Writes bytes as one padded base64 text.
+/// Encodes `bytes` as one padded base64 string.
 #[must_use]
 pub fn encode(bytes: &[u8]) -> String {
     STANDARD.encode(bytes)

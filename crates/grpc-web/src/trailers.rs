@@ -8,21 +8,22 @@ use bytes::Bytes;
 
 use crate::{Code, Status, percent};
 
-/// The trailer that carries the code.
+/// The trailer that carries the status code.
 pub const GRPC_STATUS: &str = "grpc-status";
-/// The trailer that carries the message, percent-encoded.
+/// The trailer that carries the percent-encoded status message.
 pub const GRPC_MESSAGE: &str = "grpc-message";
-/// The trailer that carries the details, base64 of an encoded `google.rpc.Status`.
+/// The trailer that carries the status details, as a base64-encoded `google.rpc.Status`.
 pub const GRPC_STATUS_DETAILS: &str = "grpc-status-details-bin";
 
-/// An encoded `grpc-message` is truncated to this many bytes. Servers and proxies limit a header to as little as 8 KiB,
-/// and the status is lost if they reject it.
+/// Maximum size of an encoded `grpc-message`, in bytes. Longer messages are truncated, because servers and
+/// proxies limit a header to as little as 8 KiB, and the status is lost if they reject it.
 pub const MAX_MESSAGE_BYTES: usize = 4 * 1024;
-/// Details longer than this (bytes before base64) are omitted. Message and details then always fit the decoder's limit,
-/// [`crate::frame::MAX_TRAILER_BYTES`].
+/// Maximum size of the status details, in bytes before base64. Longer details are omitted, so that the
+/// message and details always fit within the decoder's limit, [`crate::frame::MAX_TRAILER_BYTES`].
 pub const MAX_DETAILS_BYTES: usize = 32 * 1024;
 
-/// Writes base64 without padding and reads it with or without, as gRPC asks of binary metadata.
+/// A base64 engine that encodes without padding and decodes with or without it, as gRPC requires for binary
+/// metadata.
 const BINARY_METADATA: GeneralPurpose = GeneralPurpose::new(
     &alphabet::STANDARD,
     GeneralPurposeConfig::new()
@@ -31,15 +32,16 @@ const BINARY_METADATA: GeneralPurpose = GeneralPurpose::new(
         .with_decode_allow_trailing_bits(true),
 );
 
-/// Names and values at the end of a response, names in lower case.
+/// The name-value pairs that end a response. Names are lower case.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Trailers {
     entries: Vec<(String, String)>,
 }
 
 impl Trailers {
-    /// Builds the trailers for a status, omitting an empty message or empty details. Applies [`MAX_MESSAGE_BYTES`] and
-    /// [`MAX_DETAILS_BYTES`], so that a long message cannot stop the code from arriving.
+    /// Builds the trailers for a status, omitting an empty message or empty details. Applies
+    /// [`MAX_MESSAGE_BYTES`] and [`MAX_DETAILS_BYTES`], so that a long message cannot stop the code from
+    /// arriving.
     #[must_use]
     pub fn from_status(status: &Status) -> Trailers {
         let mut trailers = Trailers::default();
@@ -53,7 +55,8 @@ impl Trailers {
         trailers
     }
 
-    /// Appends an entry. Removes invalid characters from the name and value, so that neither can inject a line break.
+    /// Appends an entry. Removes invalid characters from the name and value, so that neither can inject a
+    /// line break.
     pub fn push(&mut self, name: impl AsRef<str>, value: impl AsRef<str>) {
         let name = name
             .as_ref()
@@ -79,7 +82,7 @@ impl Trailers {
             .map(|(_, value)| value.as_str())
     }
 
-    /// Names and values, in order.
+    /// Iterates over the names and values, in order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.entries
             .iter()
@@ -103,8 +106,8 @@ impl Trailers {
         })
     }
 
-    /// Writes the payload of a trailer frame: `name:value` lines without a space after the colon. In this form
-    /// Cloudflare's edge translates a response to native gRPC.
+    /// Encodes the payload of a trailer frame as `name:value` lines, with no space after the colon. This is
+    /// the form that Cloudflare's edge translates to native gRPC.
     #[must_use]
     pub fn encode(&self) -> String {
         self.entries
@@ -113,8 +116,8 @@ impl Trailers {
             .collect()
     }
 
-    /// Decodes the payload of a trailer frame. Skips lines without a name and value bytes outside printable ASCII, so
-    /// that a malformed entry cannot hide the status.
+    /// Decodes the payload of a trailer frame. Skips lines without a name and value bytes outside printable
+    /// ASCII, so that a malformed entry cannot hide the status.
     #[must_use]
     pub fn decode(payload: &[u8]) -> Trailers {
         let mut trailers = Trailers::default();
@@ -123,7 +126,7 @@ impl Trailers {
             let Some((name, value)) = line.split_once(':') else {
                 continue;
             };
-            // Skip an invalid name instead of cleaning it, which could turn it into `grpc-status`.
+            // Skip an invalid name instead of sanitising it, which could turn it into `grpc-status`.
             let name = name.trim();
             if !name.is_empty() && name.chars().all(|character| character.is_ascii_graphic()) {
                 trailers.push(name, value);

@@ -1,7 +1,7 @@
 //! Measures the cost of validating an update: `cargo run --release -p conclave-identity --example figures`.
 //!
-//! Each figure is the median validation time divided by the median time to verify only the signatures, from alternating
-//! rounds.
+//! Each figure is the median validation time divided by the median time to verify only the signatures, from
+//! alternating rounds.
 
 #[path = "../tests/identity/support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the tests use the rest")]
@@ -15,7 +15,8 @@ use support::{Account, Installation, Log, Signer as _, Step, update};
 
 const ROUNDS: usize = 31;
 
-/// Builds a log of `entries` updates and the next update. The first creates the inbox; the others add installations.
+/// Builds a log of `entries` updates and the next update. The first creates the inbox; the others add
+/// installations.
 fn log_of(entries: usize) -> (Log, IdentityUpdate) {
     let owner = Account::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);

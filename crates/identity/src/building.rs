@@ -19,13 +19,13 @@ use crate::{
     update::Update,
 };
 
-/// Someone who can be a member or the recovery identifier.
+/// A test identity that can sign updates, as an inbox member or as the recovery identifier.
 pub trait Signer {
     fn identifier(&self) -> MemberIdentifier;
     fn sign(&self, text: &str) -> Signature;
 }
 
-/// An Ethereum account.
+/// A test signer that represents an Ethereum account.
 pub struct Account(k256::ecdsa::SigningKey);
 
 impl Account {
@@ -51,7 +51,7 @@ impl Signer for Account {
     }
 }
 
-/// An installation.
+/// A test signer that represents an app installation, with an Ed25519 key.
 pub struct Installation(ed25519_dalek::SigningKey);
 
 impl Installation {
@@ -78,7 +78,7 @@ impl Signer for Installation {
     }
 }
 
-/// A passkey.
+/// A test signer that represents a WebAuthn passkey.
 pub struct Passkey(p256::ecdsa::SigningKey);
 
 impl Passkey {
@@ -149,14 +149,14 @@ impl Signer for Wallet {
     }
 }
 
-/// An action and who signs it.
+/// One action of a test update, together with its signers.
 pub enum Step<'a> {
     Create(&'a dyn Signer, u64),
-    /// The new member, added by an existing one.
+    /// Adds the first signer as a member, authorised by the second.
     Add(&'a dyn Signer, &'a dyn Signer),
-    /// The member, revoked by a signer.
+    /// Revokes the given member, authorised by the signer.
     Revoke(MemberIdentifier, &'a dyn Signer),
-    /// The new recovery identifier, named by a signer.
+    /// Changes the recovery identifier to the given one, authorised by the signer.
     Recovery(MemberIdentifier, &'a dyn Signer),
     Claim(&'static str, &'a dyn Signer),
 }

@@ -13,55 +13,56 @@ use crate::{
 /// Why validation of an identity update failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdentityFailure {
-    /// The update breaks a rule or a limit: INVALID_ARGUMENT with the refusal's reason code.
+    /// The update violates a rule or a limit. Reported as INVALID_ARGUMENT with the refusal's reason code.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// A chain gave no verdict on a wallet signature: UNAVAILABLE (API-231).
+    /// A wallet signature could not be checked on its blockchain. Reported as UNAVAILABLE (API-231).
     #[error("no verdict on a wallet signature of {} on chain {} at block {block_number}", account.address, account.chain_id)]
     NoVerdict {
         /// The claimed signer.
         account: AccountId,
-        /// The block that the signature names.
+        /// The number of the block at which the signature was to be checked.
         block_number: u64,
     },
-    /// A stored update does not decode or apply, so storage is corrupt: INTERNAL.
+    /// A stored update cannot be decoded or applied, which means that storage is corrupt. Reported as
+    /// INTERNAL.
     #[error("the stored identity update {entry} is damaged: {problem}")]
     DamagedHistory {
-        /// Its index in the log.
+        /// The index of the corrupt update in the inbox's log.
         entry: usize,
-        /// What is wrong with it.
+        /// A description of what is wrong with the stored update.
         problem: String,
     },
 }
 
-/// A rule or bound that an identity update fails.
+/// The rule or limit that a rejected identity update violates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// The log of the inbox is full (API-234).
+    /// The inbox's log already holds the maximum number of updates (API-234).
     #[error("the inbox has {max} identity updates and may have no more")]
     LogFull {
         /// The limit on updates per inbox.
         max: u32,
     },
-    /// The request has another update of the inbox (API-233).
+    /// The request contains another update for the same inbox (API-233).
     #[error("the request has two identity updates for one inbox")]
     SecondOfInbox,
     /// The update is malformed.
     #[error(transparent)]
     Structure(#[from] StructureError),
-    /// A signature cannot be read or does not verify.
+    /// A signature is malformed or does not verify.
     #[error(transparent)]
     Signature(#[from] SignatureError),
-    /// A wallet refuses the signature.
+    /// A smart contract wallet rejected the signature made in its name.
     #[error("a wallet refuses a signature")]
     WalletSignature,
-    /// A wallet signature names a block in the future or one too old (IDENT-062).
+    /// A wallet signature refers to a block that is in the future or too old (IDENT-062).
     #[error("a wallet signature names a block that is not fresh")]
     BlockNotFresh,
-    /// The handle claim fails a check that only the backend makes.
+    /// The handle claim fails one of the checks that only the backend performs.
     #[error(transparent)]
     Handle(#[from] HandleRefusal),
-    /// The update does not fit the state of its inbox.
+    /// The update cannot be applied to the current state of its inbox.
     #[error(transparent)]
     State(#[from] StateError),
 }

@@ -1,24 +1,26 @@
-//! The grammar of handles (IDENT-078), and the three checks of a claim that only a backend makes (API-296 to 298).
+//! The grammar of handles (IDENT-078), and the three checks on a claim that only the backend performs
+//! (API-296 to 298).
 //!
-//! [`crate::state`] has the rules that clients check too, such as who may sign a claim.
+//! The rules that clients also check, such as who may sign a claim, are in [`crate::state`].
 
 use std::{collections::BTreeSet, fmt};
 
-/// The most claims in the log of one inbox. Claiming the same handle again counts (IDENT-080).
+/// Maximum number of handle claims in one inbox's log. Repeated claims of the same handle count too
+/// (IDENT-080).
 pub const MAX_CLAIMS_PER_INBOX: usize = 64;
-/// The longest name part, in characters (IDENT-078).
+/// Maximum length of a handle's name part (the text before `#`), in characters (IDENT-078).
 pub const MAX_NAME_LENGTH: usize = 27;
-/// Separates the name part from the digits.
+/// The character that separates a handle's name part from its digits.
 const SEPARATOR: char = '#';
-/// How many digits follow the separator.
+/// The number of digits that follow the `#` in a handle.
 const DIGITS: usize = 4;
-/// The shortest name part of a claim, in characters, unless the deployment sets another length.
+/// Default minimum length of a claimed handle's name part, in characters. A deployment can override it.
 pub const DEFAULT_MIN_NAME_LENGTH: u32 = 3;
-/// How long an inbox must wait between claims, in nanoseconds: seven days (API-298).
+/// How long an inbox must wait between handle claims, in nanoseconds: seven days (API-298).
 pub const CLAIM_INTERVAL_NS: u64 = 604_800_000_000_000;
 
-/// Name parts that nobody may claim, unless the deployment sets its own list (API-297). XMTP's own backend reserves
-/// the same names.
+/// The names that cannot be claimed as the name part of a handle, unless the deployment configures its own
+/// list (API-297). XMTP's own backend reserves the same names.
 pub const DEFAULT_RESERVED_NAMES: [&str; 17] = [
     "abuse",
     "admin",
@@ -39,14 +41,16 @@ pub const DEFAULT_RESERVED_NAMES: [&str; 17] = [
     "xmtp",
 ];
 
-/// A handle, such as `nick` or `nick#2341`. These two are different handles with the same name part.
+/// A human-readable name that an inbox can claim, such as `nick` or `nick#2341`. These two examples are
+/// different handles with the same name part.
 ///
 /// The whole text matches `[a-z][a-z0-9_-]{0,26}(#[0-9]{4})?` (IDENT-078).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Handle(String);
 
 impl Handle {
-    /// Parses a handle as written in a claim, where upper case is not allowed. Returns `None` if it is invalid.
+    /// Parses a handle as written in a claim, where upper case is not allowed. Returns `None` if it is
+    /// invalid.
     #[must_use]
     pub fn parse(text: &str) -> Option<Handle> {
         let (name, digits) = match text.split_once(SEPARATOR) {
@@ -56,19 +60,20 @@ impl Handle {
         (is_name(name) && digits.is_none_or(is_number)).then(|| Handle(text.to_owned()))
     }
 
-    /// Reads a handle as a person types it: ASCII letters of either case (API-299). `None` for any other text.
+    /// Parses a handle as a person might type it, ignoring ASCII case (API-299). Returns `None` if it is
+    /// invalid.
     #[must_use]
     pub fn parse_any_case(text: &str) -> Option<Handle> {
         Handle::parse(&text.to_ascii_lowercase())
     }
 
-    /// The part before `#`, which policy applies to.
+    /// Returns the name part: the text before any `#`, to which the deployment's `HandlePolicy` applies.
     #[must_use]
     pub fn name(&self) -> &str {
         self.0.split(SEPARATOR).next().unwrap_or(&self.0)
     }
 
-    /// The whole handle.
+    /// Returns the whole handle, including any digits.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -98,18 +103,20 @@ fn is_number(digits: &str) -> bool {
     digits.len() == DIGITS && digits.bytes().all(|digit| digit.is_ascii_digit())
 }
 
-/// The current owner of a handle, counting stored claims and earlier updates in the same request.
+/// Which inbox currently owns a handle that is being claimed, counting both stored claims and earlier updates
+/// in the same request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HandleOwner {
     /// The handle is free.
     Nobody,
-    /// The inbox that claims it again.
+    /// The claiming inbox already owns the handle.
     SameInbox,
-    /// Another inbox.
+    /// Another inbox owns the handle.
     OtherInbox,
 }
 
-/// A deployment's rules for name parts. They apply only to new claims, never to stored ones (IDENT-084).
+/// A deployment's rules for the name part of a handle: a minimum length and a list of reserved names. They
+/// apply only to new claims, never to stored ones (IDENT-084).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HandlePolicy {
     min_name_length: u32,
@@ -123,8 +130,8 @@ impl Default for HandlePolicy {
 }
 
 impl HandlePolicy {
-    /// Creates a policy. `min_name_length` is the published value (CONF-069), in characters. Reserved names are
-    /// compared in lower case.
+    /// Creates a policy. `min_name_length` is the published value (CONF-069), in characters. Reserved names
+    /// are compared in lower case.
     #[must_use]
     pub fn new<Name: AsRef<str>>(
         min_name_length: u32,
@@ -139,21 +146,23 @@ impl HandlePolicy {
         }
     }
 
-    /// The shortest name part of a claim, in letters.
+    /// Returns the minimum length of a claimed handle's name part, in characters.
     #[must_use]
     pub const fn min_name_length(&self) -> u32 {
         self.min_name_length
     }
 
-    /// Checks a claim: the name is allowed (API-297), seven days have passed (API-298), the handle is free (API-296).
+    /// Checks a handle claim: the name must be allowed (API-297), seven days must have passed since the
+    /// inbox's last claim (API-298), and no other inbox may own the handle (API-296).
     ///
-    /// "Taken" comes last because a client answers it by trying other digits, which cannot help with the other two.
+    /// Ownership is checked last because a client reacts to "taken" by trying other digits, which would not
+    /// help with the other two failures.
     ///
-    /// `latest_claim_ns` is the latest `server_ns` of the inbox's stored updates that carry a claim, and `now_ns` the
-    /// backend's clock; both in nanoseconds since the Unix epoch.
+    /// `latest_claim_ns` is the latest `server_ns` among the inbox's stored updates that contain a claim, and
+    /// `now_ns` is the backend's current time. Both are in nanoseconds since the Unix epoch.
     ///
     /// # Errors
-    /// [`HandleRefusal`], the first check that fails.
+    /// The [`HandleRefusal`] for the first check that fails.
     pub fn check(
         &self,
         handle: &Handle,
@@ -161,7 +170,7 @@ impl HandlePolicy {
         latest_claim_ns: Option<u64>,
         now_ns: u64,
     ) -> Result<(), HandleRefusal> {
-        // The grammar is ASCII, so bytes are characters.
+        // Handles are ASCII, so the byte length equals the character count.
         let length = u32::try_from(handle.name().len()).unwrap_or(u32::MAX);
         if length < self.min_name_length {
             return Err(HandleRefusal::TooShort {
@@ -181,10 +190,10 @@ impl HandlePolicy {
     }
 }
 
-/// Why the backend rejects a handle claim. Clients do not make these checks.
+/// The reason why the backend rejected a handle claim. Clients do not perform these checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum HandleRefusal {
-    /// Another inbox claimed it (API-296).
+    /// Another inbox has already claimed the handle (API-296).
     #[error("another inbox has claimed the handle")]
     Taken,
     /// The name part is shorter than the deployment allows (API-297).

@@ -1,4 +1,4 @@
-//! Tests the grammar of handles and the three checks of a claim.
+//! Tests the handle grammar and the backend's three checks on a claim.
 
 use proptest::prelude::*;
 
@@ -108,7 +108,7 @@ fn seven_days_lie_between_claims() {
         Err(HandleRefusal::TooSoon)
     );
     assert_eq!(check(Some(now)), Err(HandleRefusal::TooSoon));
-    // A clock that went back.
+    // The last claim is in the future, as if the clock had gone backwards.
     assert_eq!(check(Some(u64::MAX)), Err(HandleRefusal::TooSoon));
     assert_eq!(CLAIM_INTERVAL_NS, 7 * 24 * 60 * 60 * 1_000_000_000);
 }

@@ -1,5 +1,5 @@
-//! Replays an inbox's log to compute its state. Skips the longest cached prefix, and works page by page so that the log
-//! need not fit in memory.
+//! Replays an inbox's log to compute its state. Skips the longest cached prefix, and works page by page so
+//! that the log need not fit in memory.
 
 use std::sync::Arc;
 
@@ -16,12 +16,12 @@ use crate::{
     validation::{as_verified, check_signatures},
 };
 
-/// A stored envelope of an identity topic.
+/// One entry in an inbox's log: a stored envelope from its identity topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistoryEntry {
-    /// The SHA-256 of the stored bytes, as stored with them.
+    /// The SHA-256 of `stored`, as recorded when the envelope was stored.
     pub message_hash: [u8; 32],
-    /// When it was stored, in nanoseconds since the Unix epoch.
+    /// The time at which the envelope was stored, in nanoseconds since the Unix epoch.
     pub server_ns: u64,
     /// The encoded `ClientEnvelope`.
     pub stored: Bytes,
@@ -36,7 +36,7 @@ pub struct History {
 }
 
 impl Default for History {
-    /// The empty history of an inbox that does not exist yet.
+    /// Returns the empty history of an inbox that does not exist yet.
     fn default() -> History {
         History {
             prefix: PrefixHash::EMPTY,
@@ -50,8 +50,8 @@ impl History {
     /// Replays the next entries, which must be in log order.
     ///
     /// # Errors
-    /// [`IdentityFailure::DamagedHistory`] if an entry does not decode, verify or apply. Discard the history after an
-    /// error.
+    /// [`IdentityFailure::DamagedHistory`] if an entry does not decode, verify or apply. Discard the history
+    /// after an error.
     pub fn extend(
         &mut self,
         entries: &[HistoryEntry],
@@ -108,7 +108,8 @@ impl History {
         self.prefix
     }
 
-    /// The latest time an entry with a claim was stored, in nanoseconds since the Unix epoch.
+    /// Returns the time at which the most recent handle claim was stored, in nanoseconds since the Unix
+    /// epoch, or `None` if there are no claims.
     #[must_use]
     pub fn latest_claim_ns(&self) -> Option<u64> {
         let claims = self.state().into_iter().flat_map(AssociationState::claims);
@@ -118,7 +119,7 @@ impl History {
     }
 }
 
-/// Why a stored update cannot be read again.
+/// The reason why a stored update cannot be read back.
 #[derive(Debug, thiserror::Error)]
 enum Damage {
     #[error("it does not decode: {0}")]
@@ -129,8 +130,9 @@ enum Damage {
     Refused(#[from] Refusal),
 }
 
-/// Reads a stored update and verifies its local signatures again. Wallet signatures are not sent to a chain again
-/// (IDENT-095): a node that dropped an old block would lock the inbox for ever.
+/// Decodes a stored update and re-verifies the signatures that can be checked locally. Wallet signatures are
+/// not rechecked on their blockchain (IDENT-095), because a node that had pruned an old block would lock the
+/// inbox permanently.
 fn read_stored(entry: &HistoryEntry) -> Result<Update<VerifiedSignature>, Damage> {
     let Some(Payload::IdentityUpdate(update)) = ClientEnvelope::decode(entry.stored.clone())?.payload else {
         return Err(Damage::OtherKind);

@@ -8,13 +8,13 @@ use conclave_proto::xmtp::identity::associations::{self as wire, IdentifierKind}
 /// The length of an Ethereum address, in bytes.
 pub const ADDRESS_BYTES: usize = 20;
 
-/// An Ethereum address. Updates must write it as `0x` and 40 lower-case hexadecimal digits (IDENT-013). The text is
-/// signed, so other forms are rejected, not normalised.
+/// An Ethereum address. Updates must write it as `0x` and 40 lower-case hexadecimal digits (IDENT-013). The
+/// text is signed, so other forms are rejected, not normalised.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EthereumAddress([u8; ADDRESS_BYTES]);
 
 impl EthereumAddress {
-    /// The address with these bytes.
+    /// Creates an address from its raw bytes.
     #[must_use]
     pub const fn from_bytes(bytes: [u8; ADDRESS_BYTES]) -> EthereumAddress {
         EthereumAddress(bytes)
@@ -29,7 +29,7 @@ impl EthereumAddress {
         EthereumAddress::parse_any_case(text)
     }
 
-    /// Reads an address whose digits may have either case. `None` for any other text.
+    /// Parses an address whose hexadecimal digits may be in either case. Returns `None` if it is invalid.
     #[must_use]
     pub fn parse_any_case(text: &str) -> Option<EthereumAddress> {
         let mut bytes = [0; ADDRESS_BYTES];
@@ -37,7 +37,7 @@ impl EthereumAddress {
         Some(EthereumAddress(bytes))
     }
 
-    /// The bytes.
+    /// Returns the raw bytes of the address.
     #[must_use]
     pub const fn as_bytes(&self) -> &[u8; ADDRESS_BYTES] {
         &self.0
@@ -68,8 +68,9 @@ pub enum MemberIdentifier {
 }
 
 impl MemberIdentifier {
-    /// Reads an identifier that is carried as text with its kind: an Ethereum account or a passkey. An unset kind
-    /// means Ethereum. `None` for any other kind (IDENT-077), and when the text does not fit the kind.
+    /// Parses the text form of an Ethereum or passkey identifier, where `kind` is an `IdentifierKind` and
+    /// defaults to Ethereum if unset. Returns `None` for any other kind (IDENT-077), or if the text is
+    /// invalid for the kind.
     #[must_use]
     pub fn from_text(kind: i32, text: &str) -> Option<MemberIdentifier> {
         match IdentifierKind::try_from(kind) {
@@ -83,7 +84,8 @@ impl MemberIdentifier {
         }
     }
 
-    /// Reads the wire message. `None` when it is absent, has no kind, or names a malformed address.
+    /// Converts the wire message to an identifier. Returns `None` if the message is absent, has no kind, or
+    /// contains a malformed address.
     #[must_use]
     pub fn from_wire(wire: Option<&wire::MemberIdentifier>) -> Option<MemberIdentifier> {
         use wire::member_identifier::Kind;
@@ -94,8 +96,8 @@ impl MemberIdentifier {
         }
     }
 
-    /// Creates an installation's identifier. Copies the key, because identifiers are cached and a slice would keep the
-    /// whole request buffer in memory.
+    /// Creates an installation's identifier. Copies the key, because identifiers are cached and a slice would
+    /// keep the whole request buffer in memory.
     #[must_use]
     pub fn installation(key: &[u8]) -> MemberIdentifier {
         MemberIdentifier::Installation(Bytes::copy_from_slice(key))
@@ -107,14 +109,15 @@ impl MemberIdentifier {
         MemberIdentifier::Passkey(Bytes::copy_from_slice(key))
     }
 
-    /// Whether it is an installation.
+    /// Returns whether this identifies an installation.
     #[must_use]
     pub const fn is_installation(&self) -> bool {
         matches!(self, MemberIdentifier::Installation(_))
     }
 }
 
-/// The form used in signed texts and inbox ids: lower-case hexadecimal, with `0x` only for an address.
+/// Formats the identifier as it appears in signed texts and in inbox id derivation: lower-case hexadecimal,
+/// prefixed with `0x` only for an address.
 impl fmt::Display for MemberIdentifier {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

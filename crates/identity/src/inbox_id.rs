@@ -4,8 +4,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::identifier::MemberIdentifier;
 
-/// Returns the SHA-256 of the identifier's text followed by the decimal nonce, in lower-case hexadecimal. An
-/// installation cannot create an inbox, so callers never pass one.
+/// Derives an inbox id: the SHA-256 of the identifier's text followed by the decimal nonce, in lower-case
+/// hexadecimal. An installation cannot create an inbox, so callers never pass one.
 #[must_use]
 pub fn derive(identifier: &MemberIdentifier, nonce: u64) -> String {
     hex::encode(Sha256::digest(format!("{identifier}{nonce}")))

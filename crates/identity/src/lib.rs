@@ -1,15 +1,16 @@
 #![forbid(unsafe_code)]
 //! Validates identity updates, the signed changes to the members of an inbox.
 //!
-//! The backend runs these checks before it stores an update (Backend API contract, sections 3.1 and 6; IDENT).
-//! The crate has no I/O, clock or randomness. The caller passes in the verdicts of smart contract wallets,
-//! the time and a handle's owner.
+//! The backend runs these checks before it stores an update (Backend API contract, sections 3.1 and 6;
+//! IDENT). The crate has no I/O, clock or randomness: the caller passes in the verdicts on smart contract
+//! wallet signatures, the current time, and the inbox that owns a claimed handle.
 //!
 //! The modules, in the order of validation:
 //!
 //! - [`update`]: parses the wire message into typed actions;
-//! - [`signature_text`], [`timestamp`], [`inbox_id`]: build the text that all signatures of an update sign;
-//! - [`signature`]: verifies a signature, or prepares the question for a chain;
+//! - [`signature_text`], [`timestamp`], [`inbox_id`]: build the text that every signature in an update
+//!   covers;
+//! - [`signature`]: verifies a signature, or prepares the blockchain query that will verify it;
 //! - [`state`]: applies the actions to the inbox's association state;
 //! - [`handle`]: parses handles and checks claims;
 //! - [`history`]: replays an inbox's log; [`state_cache`] caches the results;

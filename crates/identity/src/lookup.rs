@@ -1,7 +1,7 @@
 //! Normalises identifiers and handles into lookup keys (API-270, API-299).
 //!
-//! Validated updates ([`crate::state::changes`]) and GetInboxIds use the same keys. As the contract requires, addresses
-//! and handles match regardless of ASCII case, and passkeys match by their bytes.
+//! Validated updates ([`crate::state::changes`]) and GetInboxIds use the same keys. As the contract requires,
+//! addresses and handles match regardless of ASCII case, and passkeys match by their bytes.
 
 use conclave_proto::xmtp::identity::associations::IdentifierKind;
 
@@ -10,36 +10,36 @@ use crate::{handle::Handle, identifier::EthereumAddress, signature::passkey::KEY
 /// The kinds of identifier that resolve to an inbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LookupKind {
-    /// An Ethereum account, by its text in lower case.
+    /// An Ethereum account, keyed by its lower-case address text.
     Ethereum,
-    /// A passkey, by the bytes of its key.
+    /// A passkey, keyed by the bytes of its public key.
     Passkey,
 }
 
-/// A normalised identifier.
+/// An identifier normalised for use as a key in the inbox lookup index.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct IdentifierKey {
-    /// Its kind.
+    /// The kind of identifier.
     pub kind: LookupKind,
-    /// Its normalised bytes.
+    /// The normalised bytes of the identifier.
     pub key: Vec<u8>,
 }
 
-/// What one entry of GetInboxIds asks for.
+/// The key to look up for one entry of a GetInboxIds request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LookupKey {
-    /// The latest live association of an identifier.
+    /// Look up the inbox with this identifier's most recent unrevoked association.
     Identifier(IdentifierKey),
-    /// The inbox that claimed a handle.
+    /// Look up the inbox that claimed this handle.
     Handle(Handle),
-    /// An identifier that no inbox can have: a malformed address, a passkey that is not hexadecimal or has the wrong
-    /// length, or an unknown kind. It is never looked up in storage.
+    /// An identifier that cannot belong to any inbox: a malformed address, a passkey that is not hexadecimal
+    /// or has the wrong length, or an unknown kind. It is never looked up in storage.
     ///
-    /// Our choice: the answer is "no inbox", because API-270 defines no error for such an entry.
+    /// We choose to respond with "no inbox", because API-270 defines no error for such an entry.
     Nothing,
 }
 
-/// An entry that fails the whole request: INVALID_ARGUMENT.
+/// An error in one GetInboxIds entry that fails the whole request with INVALID_ARGUMENT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LookupError {
     /// A handle that does not match the grammar (API-299).

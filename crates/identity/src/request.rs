@@ -7,13 +7,13 @@ use crate::handle::Handle;
 /// The parts of an identity update that the conflict checks need. Pass them in request order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestUpdate {
-    /// Its index in the request.
+    /// The update's index in the request.
     pub index: usize,
     /// The decoded inbox id, so that the letter case of its text does not matter.
     pub inbox: [u8; 32],
-    /// The hash of its stored bytes.
+    /// The hash of the update's bytes as they would be stored.
     pub message_hash: [u8; 32],
-    /// The handle it claims.
+    /// The handle that the update claims, if any.
     pub handle: Option<Handle>,
 }
 
@@ -39,8 +39,8 @@ impl RequestUpdate {
     }
 }
 
-/// Returns the index of the first update that follows a different update for the same inbox (API-233). Updates that are
-/// already stored count too ([`crate::choices::STORED_DUPLICATES_COUNT`]).
+/// Returns the index of the first update that follows a different update for the same inbox (API-233).
+/// Updates that are already stored count too ([`crate::choices::STORED_DUPLICATES_COUNT`]).
 #[must_use]
 pub fn second_of_an_inbox(updates: &[RequestUpdate]) -> Option<usize> {
     let mut first: std::collections::HashMap<&[u8; 32], &[u8; 32]> = std::collections::HashMap::new();
@@ -50,7 +50,8 @@ pub fn second_of_an_inbox(updates: &[RequestUpdate]) -> Option<usize> {
         .map(|update| update.index)
 }
 
-/// Whether an update at a lower index claims the handle for another inbox (API-296).
+/// Returns whether the handle claimed by the update at `index` is also claimed, for a different inbox, by an
+/// earlier update in the request (API-296).
 #[must_use]
 pub fn is_claimed_below(updates: &[RequestUpdate], index: usize) -> bool {
     let Some(update) = updates.iter().find(|update| update.index == index) else {

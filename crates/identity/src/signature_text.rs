@@ -1,4 +1,4 @@
-//! Builds the text that every signature of an update signs (IDENT-020).
+//! Builds the text that every signature in an update covers (IDENT-020).
 
 use std::fmt::Write as _;
 

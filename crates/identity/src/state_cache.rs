@@ -1,7 +1,7 @@
 //! Caches association states by the hash of the log prefix that produced them, in the memory of one process.
 //!
-//! A log is append-only, and replaying it depends only on its bytes. So a cached state never goes stale, and only later
-//! entries need verifying. Losing the cache only costs time.
+//! A log is append-only, and replaying it depends only on its bytes. So a cached state never goes stale, and
+//! only later entries need verifying. Losing the cache only costs time.
 
 use std::sync::Arc;
 
@@ -10,7 +10,8 @@ use sha2::{Digest as _, Sha256};
 
 use crate::state::AssociationState;
 
-/// The hash of a prefix of a log: each entry's message hash is chained to the hash of what precedes it.
+/// A hash chain over a prefix of an inbox's log: each entry's message hash is combined with the hash of the
+/// preceding entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct PrefixHash([u8; 32]);
 
@@ -18,7 +19,7 @@ impl PrefixHash {
     /// The hash of the empty prefix.
     pub const EMPTY: PrefixHash = PrefixHash([0; 32]);
 
-    /// The hash of this prefix followed by an entry.
+    /// Returns the hash of this prefix extended by one entry with the given message hash.
     #[must_use]
     pub fn then(&self, message_hash: &[u8; 32]) -> PrefixHash {
         PrefixHash(
@@ -31,7 +32,8 @@ impl PrefixHash {
     }
 }
 
-/// A least-recently-used cache of states, keyed by prefix hash.
+/// A least-recently-used cache of inbox association states, keyed by the hash of the log prefix that produced
+/// each.
 #[derive(Debug)]
 pub struct StateCache {
     budget_bytes: usize,
@@ -54,12 +56,12 @@ impl StateCache {
         }
     }
 
-    /// Returns the cached state after a prefix, if there is one.
+    /// Returns the cached state that results from replaying the log prefix, if any.
     pub fn get(&mut self, prefix: &PrefixHash) -> Option<Arc<AssociationState>> {
         self.states.get(prefix).map(|(state, _)| Arc::clone(state))
     }
 
-    /// Caches the state after a prefix. The prefix must have been verified.
+    /// Caches the state that results from replaying a log prefix, which must already have been verified.
     pub fn put(&mut self, prefix: PrefixHash, state: Arc<AssociationState>) {
         let bytes = ENTRY_BYTES + state.approximate_bytes();
         if bytes > self.budget_bytes {

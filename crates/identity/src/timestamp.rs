@@ -1,9 +1,9 @@
-//! The time of an update as its signed text shows it (IDENT-020).
+//! Formats an update's timestamp as it appears in the signed text (IDENT-020).
 
 use chrono::{DateTime, SecondsFormat};
 
-/// Formats nanoseconds since the Unix epoch as `YYYY-MM-DDThh:mm:ssZ`, rounding down. Like other validators, it reads
-/// the number as an `i64`, so the years are 1677 to 2262.
+/// Formats nanoseconds since the Unix epoch as `YYYY-MM-DDThh:mm:ssZ`, rounding down. Like other validators,
+/// it reads the number as an `i64`, so the years are 1677 to 2262.
 #[must_use]
 pub fn to_text(client_timestamp_ns: u64) -> String {
     DateTime::from_timestamp_nanos(client_timestamp_ns.cast_signed())

@@ -6,10 +6,11 @@ use conclave_proto::xmtp::identity::associations::{
 
 use crate::{handle::Handle, identifier::MemberIdentifier};
 
-/// The most actions in one update (IDENT-094).
+/// Maximum number of actions in one update (IDENT-094).
 pub const MAX_ACTIONS: usize = 100;
 
-/// An update whose signatures are `S`: as received, verified, or waiting for a verdict.
+/// A parsed identity update. `S` is the type of its signatures: as received, verified, or awaiting a
+/// blockchain's verdict.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Update<S> {
     /// The inbox id, exactly as received.
@@ -25,9 +26,9 @@ pub struct Update<S> {
 pub enum Action<S> {
     /// Creates the inbox.
     CreateInbox {
-        /// Its first member and recovery identifier.
+        /// The inbox's first member, which also becomes its recovery identifier.
         initial: MemberIdentifier,
-        /// Lets one identifier create several inboxes.
+        /// An input to the inbox id that lets one identifier create several inboxes.
         nonce: u64,
         /// The signature of `initial`.
         signature: S,
@@ -57,14 +58,14 @@ pub enum Action<S> {
     },
     /// Claims a handle for the inbox.
     ClaimHandle {
-        /// The handle.
+        /// The handle to claim.
         handle: Handle,
         /// A member's signature.
         member_signature: S,
     },
 }
 
-/// Why an update is malformed: REASON_INVALID_IDENTITY_UPDATE.
+/// The reason why an update is malformed. Reported as REASON_INVALID_IDENTITY_UPDATE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StructureError {
     /// The update has no actions.
@@ -73,10 +74,10 @@ pub enum StructureError {
     /// An action's kind is missing or unknown.
     #[error("action {action} has no kind")]
     NoKind {
-        /// Its index in the update.
+        /// The index of the action.
         action: usize,
     },
-    /// A missing or malformed identifier.
+    /// An action's identifier is missing or malformed.
     #[error("action {action} names no well-formed identifier")]
     Identifier {
         /// The index of the action.
@@ -88,28 +89,28 @@ pub enum StructureError {
         /// The index of the action.
         action: usize,
     },
-    /// A malformed handle.
+    /// A claimed handle is malformed.
     #[error("action {action} claims what is no handle")]
     Handle {
         /// The index of the action.
         action: usize,
     },
-    /// A claim shares its update with another action (IDENT-079).
+    /// A handle claim is not the only action in its update (IDENT-079).
     #[error("a handle claim must be the only action of its identity update")]
     ClaimNotAlone,
-    /// More than [`MAX_ACTIONS`] actions (IDENT-094).
+    /// The update has more than [`MAX_ACTIONS`] actions (IDENT-094).
     #[error("the identity update has {actions} actions, more than {MAX_ACTIONS}")]
     TooManyActions {
-        /// How many actions the update has.
+        /// The number of actions in the update.
         actions: usize,
     },
 }
 
 impl Update<WireSignature> {
-    /// Reads the wire message.
+    /// Parses the wire message and checks its structure, without verifying any signatures.
     ///
     /// # Errors
-    /// [`StructureError`], the first in the order of the actions.
+    /// The first [`StructureError`] found, in action order.
     pub fn parse(update: &wire::IdentityUpdate) -> Result<Update<WireSignature>, StructureError> {
         if update.actions.is_empty() {
             return Err(StructureError::NoActions);
@@ -138,7 +139,7 @@ impl Update<WireSignature> {
 }
 
 impl<S> Update<S> {
-    /// The handles it claims.
+    /// Returns the handles that the update claims.
     pub fn claims(&self) -> impl Iterator<Item = &Handle> {
         self.actions.iter().filter_map(|action| match action {
             Action::ClaimHandle { handle, .. } => Some(handle),
@@ -165,7 +166,7 @@ impl<S> Update<S> {
 }
 
 impl<S> Action<S> {
-    /// Its signatures, in the order of its fields.
+    /// Returns the action's signatures, in field order.
     pub fn signatures(&self) -> impl Iterator<Item = &S> {
         let (first, second) = match self {
             Action::AddAssociation {

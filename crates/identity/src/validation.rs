@@ -1,14 +1,16 @@
 //! Validates an identity update that is not a duplicate (API-230 to 234, IDENT-005).
 //!
-//! The caller reads the inbox's history in one snapshot ([`crate::history`]), then makes two calls with I/O between
-//! them:
+//! The caller reads the inbox's history in one snapshot ([`crate::history`]), then makes two calls with I/O
+//! between them:
 //!
-//! 1. [`Candidate::begin`] checks the log's length, the structure, and the signatures that need no chain. The caller
-//!    then sends [`Candidate::wallet_questions`] to the chains and looks up the owner of [`Candidate::claimed_handle`].
-//! 2. [`Candidate::admit`] takes the answers and checks the wallet signatures, the association state and the claim.
+//! 1. [`Candidate::begin`] checks the log's length, the update's structure, and the signatures that can be
+//!    verified locally. The caller then runs [`Candidate::wallet_questions`] on their blockchains and looks
+//!    up which inbox owns [`Candidate::claimed_handle`].
+//! 2. [`Candidate::admit`] takes those results and checks the wallet signatures, the association state and
+//!    the handle claim.
 //!
-//! The update may be stored only if the history has not changed since (API-232). Its changes and its claim must be
-//! written in the same transaction.
+//! The update may be stored only if the history has not changed since the snapshot (API-232). Its lookup
+//! index changes and its claim must be written in the same transaction.
 //!
 //! The claim is checked last, so a handle error means that the rest of the update is valid.
 
@@ -35,13 +37,13 @@ use crate::{
 /// The inputs to validation other than the inbox's history.
 #[derive(Debug)]
 pub struct ValidationInputs<'a, V> {
-    /// The answers to [`Candidate::wallet_questions`].
+    /// The on-chain verdicts for [`Candidate::wallet_questions`].
     pub verdicts: &'a V,
     /// The deployment's rules for handles.
     pub handles: &'a HandlePolicy,
-    /// The owner of [`Candidate::claimed_handle`], or [`HandleOwner::Nobody`] if there is no claim.
+    /// Which inbox owns [`Candidate::claimed_handle`], or [`HandleOwner::Nobody`] if there is no claim.
     pub handle_owner: HandleOwner,
-    /// The backend's clock, in nanoseconds since the Unix epoch.
+    /// The backend's current time, in nanoseconds since the Unix epoch.
     pub now_ns: u64,
 }
 
@@ -52,11 +54,12 @@ pub struct ValidatedUpdate {
     pub state: Arc<AssociationState>,
     /// The changes to apply to the identifier lookup index.
     pub changes: Vec<AssociationChange>,
-    /// The handle it claims.
+    /// The handle that the update claims, if any.
     pub claimed_handle: Option<Handle>,
 }
 
-/// A well-formed update whose signatures are verified, except those that need a chain.
+/// A well-formed update whose signatures are verified, except for wallet signatures, which must still be
+/// checked on a blockchain.
 #[derive(Clone, Debug)]
 pub struct Candidate {
     update: Update<CheckedSignature>,
@@ -64,8 +67,9 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    /// Runs the checks that need neither the inbox's state nor a chain. `message_hash` is the SHA-256 of the bytes to
-    /// store, and `history_entries` is the log's current length.
+    /// Starts validation by running the checks that need neither the inbox's state nor a blockchain.
+    /// `message_hash` is the SHA-256 of the bytes to store, and `history_entries` is the log's current
+    /// length.
     ///
     /// # Errors
     /// [`Refusal`] for a full log (API-234), a malformed update, or a signature that does not verify.
@@ -84,7 +88,7 @@ impl Candidate {
         Ok(Candidate { update, message_hash })
     }
 
-    /// Returns the distinct wallet signatures that must be checked on a chain.
+    /// Returns the distinct wallet signatures that must be checked on a blockchain.
     #[must_use]
     pub fn wallet_questions(&self) -> Vec<&WalletQuestion> {
         let mut asked = HashSet::new();
@@ -93,7 +97,7 @@ impl Candidate {
             .collect()
     }
 
-    /// The handle it claims.
+    /// Returns the handle that the update claims, if any.
     #[must_use]
     pub fn claimed_handle(&self) -> Option<&Handle> {
         self.update.claims().next()
@@ -102,8 +106,9 @@ impl Candidate {
     /// Validates the update against the complete history of its inbox.
     ///
     /// # Errors
-    /// [`IdentityFailure`] for the first check that fails: wallets, then state, then handle. An invalid wallet
-    /// signature takes priority over a chain outage, because a retry could not succeed.
+    /// [`IdentityFailure`] for the first check that fails: wallet signatures, then association state, then
+    /// handle claim. An invalid wallet signature takes priority over a chain outage, because a retry could
+    /// not succeed.
     pub fn admit<V: WalletVerdicts>(
         &self,
         history: &History,
@@ -130,7 +135,7 @@ impl Candidate {
         })
     }
 
-    /// Checks that every wallet signature is valid and names a fresh block.
+    /// Checks that every wallet signature is valid and refers to a recent block.
     fn judge_wallets(&self, verdicts: &impl WalletVerdicts) -> Result<(), IdentityFailure> {
         let questions = self.wallet_questions();
         let judged: Vec<_> = questions
@@ -167,8 +172,8 @@ impl Candidate {
     }
 }
 
-/// Verifies each distinct signature of an update once. Creating an inbox and adding its first installation often share
-/// a signature.
+/// Verifies each distinct signature of an update once. Creating an inbox and adding its first installation
+/// often share a signature.
 pub(crate) fn check_signatures(
     update: &Update<WireSignature>,
 ) -> Result<Update<CheckedSignature>, SignatureError> {
@@ -184,7 +189,8 @@ pub(crate) fn check_signatures(
     })
 }
 
-/// Treats all signatures as verified. The chains must already have confirmed the wallet signatures.
+/// Returns a copy of the update with all signatures treated as verified. Any wallet signatures must already
+/// have been confirmed on their blockchains.
 pub(crate) fn as_verified(update: &Update<CheckedSignature>) -> Update<VerifiedSignature> {
     match update.try_map(|signature| Ok::<_, std::convert::Infallible>(signature.verified.clone())) {
         Ok(verified) => verified,

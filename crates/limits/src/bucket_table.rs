@@ -1,41 +1,43 @@
-//! The token buckets of many keys, in bounded memory (RATE-050 to RATE-052). A key without an entry has full buckets.
+//! Token buckets for many keys, in bounded memory (RATE-050 to RATE-052). A key without an entry is treated
+//! as having full buckets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Rate, Rates, TokenBucket, rate::RATES_MAX};
 
-/// A longer step back in time means that the clock was set. Concurrent requests cause shorter ones.
+/// The largest backward step in time that is treated as jitter between concurrent requests. A larger step
+/// means that the clock was set back.
 const CLOCK_JITTER_NS: u64 = 1_000_000_000;
 
-/// One bucket for each rate of a key.
+/// A key's token buckets, one for each of its rates.
 type Buckets = [TokenBucket; RATES_MAX];
 
-/// A spend was not admitted.
+/// The error for a set of charges that would exceed a rate limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Denied {
-    /// The position of the spend that must wait longest.
+    /// The index in `spends` of the charge that must wait longest.
     pub index: usize,
-    /// Milliseconds, rounded up, until the same spends are admitted.
+    /// The time until the same charges would be admitted, in milliseconds, rounded up.
     pub delay_ms: u64,
 }
 
-/// The buckets of many keys. At its limit, the table evicts the key that refills soonest, so a flood of new keys
-/// neither locks anybody out nor frees a heavy spender.
+/// A bounded table of token buckets by key. When over capacity, it evicts the key whose buckets will be full
+/// soonest, so a flood of new keys neither locks anyone out nor resets a heavy user's limit.
 #[derive(Debug)]
 pub struct BucketTable<K> {
     entries: BTreeMap<K, Buckets>,
-    /// The same keys, by the time at which all their buckets are full.
+    /// The keys of `entries`, ordered by the time at which all of a key's buckets will be full.
     by_time: BTreeSet<(u64, K)>,
     entries_max: usize,
     evictions: u64,
-    /// The table's own time, which never goes back.
+    /// The table's monotonic clock, which never goes backwards.
     time_ns: u64,
-    /// The sum of the steps by which the clock was set back.
+    /// The total amount by which the system clock has been set back. Added to each `now_ns` to compensate.
     set_back_ns: u64,
 }
 
 impl<K: Ord + Clone> BucketTable<K> {
-    /// Creates a table that remembers at most `entries_max` keys.
+    /// Creates a table that tracks at most `entries_max` keys.
     #[must_use]
     pub const fn new(entries_max: usize) -> Self {
         Self {
@@ -48,18 +50,18 @@ impl<K: Ord + Clone> BucketTable<K> {
         }
     }
 
-    /// Admits all `spends` or none. Each is a key, its rates and a cost. The keys must differ, and a key must always
-    /// come with the same rates.
+    /// Charges either all of `spends` or none of them. Each is a key, its rates and a cost. The keys must be
+    /// distinct, and a key must always be passed with the same rates.
     ///
     /// # Errors
-    /// If any rate denies its spend. Nothing is charged then.
+    /// If any charge would exceed one of its rates, in which case nothing is charged.
     pub fn spend(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), Denied> {
         self.check(spends, now_ns)?;
         self.overdraw(spends, now_ns);
         Ok(())
     }
 
-    /// Charges `spends` even if there is no room, for work whose cost is known only afterwards.
+    /// Charges `spends` even if that exceeds their rates, for work whose cost is known only afterwards.
     pub fn overdraw(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) {
         self.advance(now_ns);
         for (key, rates, cost) in spends {
@@ -72,7 +74,8 @@ impl<K: Ord + Clone> BucketTable<K> {
         self.evict();
     }
 
-    /// Takes back earlier `spends`, for work that was paid in advance and not done. No key gets more room than its rates.
+    /// Refunds earlier `spends`, for work that was paid for in advance but not done. A bucket is never
+    /// refilled beyond its capacity.
     pub fn refund(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) {
         self.advance(now_ns);
         for (key, rates, cost) in spends {
@@ -85,10 +88,10 @@ impl<K: Ord + Clone> BucketTable<K> {
         self.evict();
     }
 
-    /// Like [`BucketTable::spend`], but charges nothing.
+    /// Checks whether [`BucketTable::spend`] would admit `spends`, without charging anything.
     ///
     /// # Errors
-    /// If any rate would deny its spend.
+    /// If any charge would exceed one of its rates.
     pub fn check(&mut self, spends: &[(K, Rates, u64)], now_ns: u64) -> Result<(), Denied> {
         self.advance(now_ns);
         let mut longest = Denied {
@@ -112,7 +115,8 @@ impl<K: Ord + Clone> BucketTable<K> {
         }
     }
 
-    /// How many keys were evicted for lack of room before their buckets were full.
+    /// Returns how many keys have been evicted, because the table was full, before their buckets had
+    /// refilled.
     #[must_use]
     pub const fn evictions(&self) -> u64 {
         self.evictions
@@ -127,7 +131,7 @@ impl<K: Ord + Clone> BucketTable<K> {
         self.time_ns = self.time_ns.max(now_ns);
     }
 
-    /// Calls `change` with each of a key's rates, its bucket and the table's time.
+    /// Calls `change` for each of a key's rates, passing the rate, its bucket and the table's current time.
     fn update(&mut self, key: &K, rates: Rates, change: impl Fn(Rate, &mut TokenBucket, u64)) {
         let latest = |buckets: &Buckets| buckets.iter().map(|bucket| bucket.full_at()).fold(0, u64::max);
         let buckets = self.entries.entry(key.clone()).or_default();
@@ -157,7 +161,7 @@ mod tests {
 
     use super::*;
 
-    /// Spends for one key. Returns the delay, which is 0 if the spend is admitted.
+    /// Charges `cost` to one key. Returns the retry delay in milliseconds, or 0 if the charge is admitted.
     fn spend(table: &mut BucketTable<u32>, key: u32, rates: &str, cost: u64, now_ms: u64) -> u64 {
         let result = table.spend(&[(key, rates.parse().unwrap(), cost)], now_ms * 1_000_000);
         result.err().map_or(0, |denied| denied.delay_ms)

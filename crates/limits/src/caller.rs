@@ -1,4 +1,4 @@
-//! Who sent a request, and who is charged for it (RATE-001 to RATE-003).
+//! Identifies who sent a request and who is charged for it (RATE-001 to RATE-003).
 
 use std::{
     fmt,
@@ -12,29 +12,30 @@ use sha2::{Digest as _, Sha256};
 
 use crate::Login;
 
-/// The longest name, issuer or subject that appears unchanged in a [`CallerId`], in bytes.
+/// Maximum length of a name, issuer or subject that appears verbatim in a [`CallerId`], in bytes. Longer ones
+/// are replaced by their hash.
 const PART_BYTES_MAX: usize = 64;
-/// Begins a part that was replaced by its hash.
+/// The prefix that marks a part of a caller id as having been replaced by its hash.
 const HASH_MARK: char = '~';
 
 /// How a caller was identified. Callers of different kinds never share a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CallerKind {
-    /// By an API key.
+    /// Identified by an API key.
     ApiKey,
-    /// By the subject of a token, or by a [`Login`].
+    /// Identified by a token's subject, or by a [`Login`].
     Jwt,
-    /// By an agent's proof.
+    /// Identified by an agent's signed proof of identity.
     Agent,
-    /// By its network address.
+    /// Identified by IP address.
     Ip,
 }
 
 impl CallerKind {
-    /// Every kind.
+    /// All caller kinds.
     pub const ALL: [Self; 4] = [Self::ApiKey, Self::Jwt, Self::Agent, Self::Ip];
 
-    /// The name in metrics and in the text of a [`CallerId`].
+    /// Returns the name used for this kind in metrics and in the text form of a [`CallerId`].
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -46,11 +47,12 @@ impl CallerKind {
     }
 }
 
-/// One caller that limits count.
+/// The identity against which a caller's usage is counted.
 ///
-/// Its text has at most 140 visible ASCII characters: `api_key:app`, `jwt:<issuer>#<subject>`, `user:<user id>`,
-/// `program:<name>`, `agent:agt_…`, `ip:192.0.2.1`, `ip:2001:db8::/64`, or `api_key:app@192.0.2.1` for the users of a key
-/// at one address. A long or unusual issuer, subject or user id appears as `~` and its hash.
+/// The text form is at most 140 visible ASCII characters: `api_key:app`, `jwt:<issuer>#<subject>`,
+/// `user:<user id>`, `program:<name>`, `agent:agt_…`, `ip:192.0.2.1`, `ip:2001:db8::/64`, or
+/// `api_key:app@192.0.2.1` for the users of an API key at one IP address. An issuer, subject or user id that
+/// is long or contains unusual characters appears as `~` followed by its hash.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallerId {
     kind: CallerKind,
@@ -63,19 +65,20 @@ impl CallerId {
         Self { kind, text }
     }
 
-    /// The holder of the API key with this name.
+    /// Returns the id for the holder of the API key called `name`.
     #[must_use]
     pub fn api_key(name: &str) -> Self {
         Self::new(CallerKind::ApiKey, &shorten(name))
     }
 
-    /// The subject of a token. `issuer` is empty if the token names none.
+    /// Returns the id for a token's subject. Pass an empty `issuer` if the token has none.
     #[must_use]
     pub fn jwt(issuer: &str, subject: &str) -> Self {
         Self::new(CallerKind::Jwt, &[shorten(issuer), shorten(subject)].join("#"))
     }
 
-    /// A `user` or a `program` of the app. Each has the limits of a token's subject.
+    /// Returns the id for one of the app's users or programs, where `role` is `user` or `program`. Both get
+    /// the same limits as a token's subject.
     fn of_app(role: &str, part: &str) -> Self {
         Self {
             kind: CallerKind::Jwt,
@@ -83,25 +86,25 @@ impl CallerId {
         }
     }
 
-    /// A user of the app, with all its devices.
+    /// Returns the id for a user of the app, shared by all of the user's devices.
     #[must_use]
     pub fn user(user: &UserId) -> Self {
         Self::of_app("user", &shorten(user.as_str()))
     }
 
-    /// A program for which the app vouches.
+    /// Returns the id for a program that the app vouches for.
     #[must_use]
     pub fn program(name: &AgentName) -> Self {
         Self::of_app("program", name.as_str())
     }
 
-    /// A registered agent.
+    /// Returns the id for a registered agent.
     #[must_use]
     pub fn agent(agent: AgentId) -> Self {
         Self::new(CallerKind::Agent, &agent)
     }
 
-    /// Everybody in the [network](network_of) of `address`.
+    /// Returns the id shared by all callers in the [network](network_of) of `address`.
     #[must_use]
     pub fn address(address: IpAddr) -> Self {
         match network_of(address) {
@@ -110,7 +113,7 @@ impl CallerId {
         }
     }
 
-    /// The users of this API key at `address`. A caller of another kind stays as it is.
+    /// Narrows an API key's id to the key's users at `address`. Ids of other kinds are returned unchanged.
     fn at(self, address: &Self) -> Self {
         match (self.kind, address.text.strip_prefix("ip:")) {
             (CallerKind::ApiKey, Some(address)) => Self {
@@ -121,19 +124,21 @@ impl CallerId {
         }
     }
 
-    /// The two parts of `api_key:app@192.0.2.1`.
+    /// Splits an id such as `api_key:app@192.0.2.1` into the API key's id and the address. Returns `None` for
+    /// any other form.
     fn key_and_address(&self) -> Option<(Self, &str)> {
         let (name, address) = self.text.strip_prefix("api_key:")?.split_once('@')?;
         Some((Self::new(CallerKind::ApiKey, &name), address))
     }
 
-    /// The API key at all addresses, if this caller is its users at one.
+    /// If this id is an API key at one address, returns the id of that key across all addresses.
     #[must_use]
     pub fn whole_key(&self) -> Option<Self> {
         self.key_and_address().map(|(key, _)| key)
     }
 
-    /// The /48 network around an IPv6 caller, such as `ip:2001:db8::/48`. One customer may own all of it.
+    /// Returns the id of an IPv6 caller's *site*: the enclosing /48 network, such as `ip:2001:db8::/48`, all
+    /// of which may belong to one customer. Returns `None` for other callers.
     #[must_use]
     pub fn site(&self) -> Option<Self> {
         let rest = self.text.strip_suffix("/64")?;
@@ -143,13 +148,15 @@ impl CallerId {
         }
     }
 
-    /// The [site](Self::site), or else this caller. Use it for a limit that has only one count for each caller.
+    /// Returns the id of this caller's [site](Self::site) (its IPv6 /48 network) if it has one, or this id
+    /// otherwise. Use it for limits that keep only one counter per caller.
     #[must_use]
     pub fn whole_site(&self) -> Self {
         self.site().unwrap_or_else(|| self.clone())
     }
 
-    /// Each name by which an operator can mean this caller: its own, its site's and its API key's.
+    /// Returns every id by which an operator can refer to this caller: its own, its IPv6 site's and its API
+    /// key's.
     pub fn names(&self) -> impl Iterator<Item = Self> + use<> {
         [Some(self.clone()), self.site(), self.whole_key()]
             .into_iter()
@@ -169,20 +176,21 @@ impl CallerId {
         Some(Self::new(CallerKind::Ip, &format_args!("{site}/48")))
     }
 
-    /// How the caller was identified.
+    /// Returns how the caller was identified.
     #[must_use]
     pub const fn kind(&self) -> CallerKind {
         self.kind
     }
 
-    /// The text form.
+    /// Returns the text form of the id, such as `ip:192.0.2.1`.
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.text
     }
 }
 
-/// The address that `address` counts as. IPv6 counts by its first 64 bits, because one customer usually owns the rest.
+/// Returns the address under which `address` is rate limited. An IPv6 address is truncated to its /64 prefix,
+/// because one customer usually controls that whole network.
 #[must_use]
 pub fn network_of(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
@@ -202,7 +210,7 @@ fn shorten(part: &str) -> String {
     format!("{HASH_MARK}{}", base64url::encode(&Sha256::digest(part)))
 }
 
-/// Reads a part that an operator wrote either in full or as its hash.
+/// Normalises a part of a caller id that an operator wrote either in full or in its hashed form.
 fn read_part(part: &str) -> String {
     if is_short_and_plain(part) {
         return part.to_owned();
@@ -216,7 +224,7 @@ impl fmt::Display for CallerId {
     }
 }
 
-/// A text does not name a caller.
+/// The error for text that is not a valid caller id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "a caller is api_key:<name>, api_key:<name>@<address>, jwt:<issuer>#<subject>, user:<user id>, \
@@ -255,7 +263,8 @@ impl FromStr for CallerId {
     }
 }
 
-/// The sender of a request. It has no default, so that nobody becomes the operator by mistake.
+/// The sender of a request. Deliberately has no `Default`, so that a request cannot be treated as the
+/// operator's by mistake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Caller {
     role: Role,
@@ -276,7 +285,8 @@ enum Role {
 }
 
 impl Caller {
-    /// The operator, or the deployment itself. It is never charged, limited or suspended.
+    /// Returns the caller that represents the operator or the deployment itself, and is never charged,
+    /// limited or suspended.
     #[must_use]
     pub const fn operator() -> Self {
         Self {
@@ -286,14 +296,16 @@ impl Caller {
         }
     }
 
-    /// A client that has shown no credential. Its address is its account.
+    /// Creates a client that has presented no credential, and whose usage is therefore charged to its IP
+    /// address.
     #[must_use]
     pub fn anonymous(address: CallerId) -> Self {
         Self::with_account(address.clone(), Some(address))
     }
 
-    /// A client that is charged as `account`. An API key is charged at each address apart: all users of an app may share
-    /// the key, and one of them must not use up the others' limits.
+    /// Creates a client whose usage is charged to `account`. An API key is charged separately at each
+    /// address, because all users of an app may share the key and one of them must not exhaust the limits for
+    /// the rest.
     #[must_use]
     pub fn with_account(account: CallerId, address: Option<CallerId>) -> Self {
         let account = match &address {
@@ -303,8 +315,8 @@ impl Caller {
         Self::client(account, address, Vec::new())
     }
 
-    /// A client with a verified token that has these string `claims`. Its account is the token's subject, or else its
-    /// address.
+    /// Creates a client from the string `claims` of a verified token. Its usage is charged to the token's
+    /// subject, or to `address` if there is no subject.
     #[must_use]
     pub fn with_token(claims: Vec<(String, String)>, address: CallerId) -> Self {
         let claim = |name: &str| {
@@ -333,8 +345,9 @@ impl Caller {
         }
     }
 
-    /// Adds the client's `login`. A user is one account, whatever its tokens, devices and addresses. So is a program, which
-    /// has no address: it may run in the deployment's own Worker.
+    /// Attaches the client's `login`. A logged-in user is charged as one account across all tokens, devices
+    /// and addresses. A program is also one account, and its address is dropped because it may run in the
+    /// deployment's own Worker.
     #[must_use]
     pub fn with_login(mut self, login: Login) -> Self {
         if let Role::Client {
@@ -354,7 +367,7 @@ impl Caller {
         self
     }
 
-    /// Makes this client a [guest](Self::is_guest).
+    /// Marks this client as a [guest](Self::is_guest).
     #[must_use]
     pub fn into_guest(mut self) -> Self {
         if let Role::Client { is_guest, .. } = &mut self.role {
@@ -363,14 +376,15 @@ impl Caller {
         self
     }
 
-    /// Whether the client has shown no login or credential, where others may have one. Guests are free to create, so all
-    /// of them share a part of each [`Pool`](crate::Pool).
+    /// Returns whether the client is a guest: it has presented no login or credential, in a deployment where
+    /// other callers may have one. Guest identities cost nothing to create, so all guests together are
+    /// limited to a part of each [`Pool`](crate::Pool).
     #[must_use]
     pub const fn is_guest(&self) -> bool {
         matches!(self.role, Role::Client { is_guest: true, .. })
     }
 
-    /// Who the caller is to the app. The operator is never a user.
+    /// Returns the caller's login status in the app. The operator is never a user.
     #[must_use]
     pub const fn login(&self) -> &Login {
         match &self.role {
@@ -385,30 +399,31 @@ impl Caller {
         matches!(self.role, Role::Operator)
     }
 
-    /// Records that the request has a valid proof of `agent`.
+    /// Records that the request carries a valid proof of identity from `agent`.
     pub fn set_proven_agent(&mut self, agent: AgentId) {
         self.agent = Some(agent);
     }
 
-    /// The agent whose proof came with the request.
+    /// Returns the agent that proved its identity in this request, if any.
     #[must_use]
     pub const fn agent(&self) -> Option<AgentId> {
         self.agent
     }
 
-    /// Keeps the card of the request's proof, for a call that needs it.
+    /// Stores the agent card from the request's proof of identity, for the calls that need it.
     pub fn set_card(&mut self, card: EncodedAgentCard) {
         self.card = Some(Arc::new(card));
     }
 
-    /// The card from [`Caller::set_card`].
+    /// Returns the agent card stored by [`Caller::set_card`], if any.
     #[must_use]
     pub fn card(&self) -> Option<&EncodedAgentCard> {
         self.card.as_deref()
     }
 
-    /// The request's login, or else its API key at its address, or else its token's subject, or else its address.
-    /// `None` for the operator.
+    /// Returns the account that the request is charged to, or `None` for the operator. In order of
+    /// precedence, this is the request's login, its API key at its address, its token's subject, or its
+    /// address.
     #[must_use]
     pub const fn account(&self) -> Option<&CallerId> {
         match &self.role {
@@ -417,7 +432,7 @@ impl Caller {
         }
     }
 
-    /// The request's address. `None` for the operator, and for a program of the app.
+    /// Returns the id of the request's IP address, or `None` for the operator and for the app's programs.
     #[must_use]
     pub const fn address(&self) -> Option<&CallerId> {
         match &self.role {
@@ -426,7 +441,7 @@ impl Caller {
         }
     }
 
-    /// The names and values of the string claims in the request's verified token.
+    /// Returns the names and values of the string claims in the request's verified token.
     #[must_use]
     pub fn claims(&self) -> &[(String, String)] {
         match &self.role {
@@ -435,7 +450,8 @@ impl Caller {
         }
     }
 
-    /// The callers that are charged: the account, then the agent. Where anybody can register, an agent alone is no limit.
+    /// Returns the ids that the request is charged to: the account, then the proven agent, if any. Charging
+    /// only the agent would limit nothing where anyone can register more agents.
     pub fn charged(&self) -> impl Iterator<Item = CallerId> + use<> {
         let agent = self.account().and(self.agent).map(CallerId::agent);
         self.account().cloned().into_iter().chain(agent)

@@ -2,55 +2,60 @@
 
 use crate::{CallerKind, Rate, Rates};
 
-/// A kind of work with rates of its own.
+/// A kind of work that is rate limited separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Category {
-    /// Calls, catch-up reads, and stream updates that add a topic.
+    /// RPC calls, a stream's catch-up reads, and stream updates that add a topic.
     Request,
-    /// Calls of Publish. They have the name and the rates of [`Category::Request`], and a count of their own (see [`Flow`]).
+    /// Publish calls. They share the name and rates of [`Category::Request`] but are counted separately, so
+    /// that reading cannot use up the allowance for publishing (see [`Flow`]).
     PublishRequest,
     /// Published envelopes.
     Publish,
     /// Published identity updates.
     IdentityUpdate,
-    /// Wallet signatures that need a chain node.
+    /// Wallet signatures that must be verified by a blockchain node.
     ChainVerify,
-    /// Remembered wallet verdicts whose block a chain node must confirm. XMTP's RATE has no such category.
+    /// Cached wallet signature verdicts whose block must be confirmed by a blockchain node. XMTP's RATE has
+    /// no such category.
     ChainHeader,
     /// Added push subscriptions.
     Push,
     /// Attachment uploads.
     Upload,
-    /// KiB of downloaded files. XMTP's RATE has no such category.
+    /// File downloads, in KiB. XMTP's RATE has no such category.
     Download,
-    /// Open streams, by their number of topics.
+    /// A recurring charge for each open stream, based on its number of topics.
     StreamRent,
     /// Envelopes published to invitation topics. XMTP's RATE has no such category.
     Invitation,
-    /// Agent proofs that must be verified. XMTP's RATE has no such category.
+    /// Agents' proofs of identity that must be verified. XMTP's RATE has no such category.
     Proof,
-    /// KiB that are moved, and topics that are queried. XMTP's RATE has no such category.
+    /// Data transferred, in KiB, plus a charge for each topic queried. XMTP's RATE has no such category.
     Transfer(Flow),
     /// Timestamps that the Registry signs. XMTP's RATE has no such category.
     Timestamp,
 }
 
-/// A way in which bytes move. All have the same rates, and each has its own count. Others decide how much a caller must
-/// read, so reading must not use up its room to publish, nor old envelopes its room for new ones.
+/// A kind of data transfer. All flows have the same rates, but each is counted separately. Other senders
+/// determine how much a caller has to read, so reading must not use up the caller's allowance for publishing,
+/// nor old envelopes its allowance for new ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Flow {
-    /// The requests of Publish.
+    /// The bytes of Publish requests.
     Published,
-    /// Queries, the stored envelopes that a stream reads, and new ones that it delivers beyond the limit of `Live`.
+    /// Queries, stored envelopes that a stream reads to catch up, and new envelopes that it delivers after
+    /// the `Live` limit is exhausted.
     Read,
-    /// New envelopes that a stream delivers at once.
+    /// New envelopes that a stream delivers immediately.
     Live,
-    /// New envelopes that a shard sends to a stream, and that the stream does not deliver at once.
+    /// New envelopes that a shard sends to a stream, but that the stream skips instead of delivering
+    /// immediately.
     Skipped,
 }
 
 impl Category {
-    /// Every category that has a name of its own.
+    /// All categories, with one entry for each distinct name.
     pub const ALL: [Self; 13] = [
         Self::Request,
         Self::Publish,
@@ -67,7 +72,7 @@ impl Category {
         Self::Timestamp,
     ];
 
-    /// The name in statuses, metrics and settings.
+    /// Returns the name used for this category in statuses, metrics and settings.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -91,7 +96,8 @@ impl Category {
         Self::ALL.into_iter().find(|category| category.name() == name)
     }
 
-    /// docs/decisions/0047-who-pays.md and 0051-two-editions.md explain the rates of publishes and of identity updates.
+    /// Returns this category's default rates for a caller of the given `kind`. The rates for publishes and
+    /// identity updates are explained in docs/decisions/0047-who-pays.md and 0051-two-editions.md.
     pub(crate) fn default_rates(self, kind: CallerKind) -> Rates {
         let minute = |count| Rates::of(&[Rate::new(count, 60)]);
         let minute_and_hour = |minute, hour| Rates::of(&[Rate::new(minute, 60), Rate::new(hour, 3_600)]);
@@ -112,7 +118,8 @@ impl Category {
             (Self::Proof, _) => minute(600),
             (Self::Timestamp, CallerKind::Agent) => minute(120),
             (Self::Timestamp, _) => minute(600),
-            // A short window: with a minute's bytes at once, a stranger would keep the runtime busy for that long.
+            // The window is short because a stranger who could send a minute's worth of bytes in one burst
+            // would keep the runtime busy for that long.
             (Self::Transfer(_), CallerKind::Ip | CallerKind::ApiKey) => Rates::of(&[Rate::new(64_000, 8)]),
             (Self::Transfer(_), CallerKind::Agent) => Rates::of(&[Rate::new(32_000, 16)]),
             (Self::Transfer(_), CallerKind::Jwt) => minute_and_hour(1_000_000, 30_000_000),

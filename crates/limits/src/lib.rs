@@ -1,18 +1,19 @@
 #![forbid(unsafe_code)]
-//! Names callers, and limits how fast each may use a deployment (RATE). The user of the crate supplies the time.
+//! Identifies callers and limits the rate at which each may use a deployment (RATE). The crate reads no
+//! clock: the current time is passed in.
 //!
 //! | module | purpose |
 //! | - | - |
 //! | `caller` | who sent a request, and who is charged for it |
-//! | `login` | which user or program of the app a caller is |
-//! | `token_bucket` | the algorithm that admits or delays one spend |
-//! | `rate` | the size and refill time of a bucket, as the operator writes them |
-//! | `bucket_table` | the buckets of many keys, in bounded memory |
-//! | `category`, `settings` | what is charged, at the default rates or the operator's |
-//! | `limiter` | counts all callers of one process; start here |
-//! | `pool` | a semaphore with a quota for each caller, for example of memory |
-//! | `scale` | turns all limits off, or raises them together |
-//! | `status` | the statuses that tell a caller to wait, or why its agent is refused |
+//! | `login` | the app's user or program that a caller is logged in as |
+//! | `token_bucket` | the algorithm that admits or delays a single charge |
+//! | `rate` | a bucket's capacity and refill time, as configured by the operator |
+//! | `bucket_table` | token buckets for many keys, in bounded memory |
+//! | `category`, `settings` | what is charged, at the default or configured rates |
+//! | `limiter` | tracks the usage of all callers in one process; start here |
+//! | `pool` | a semaphore with a per-caller quota, for resources such as memory |
+//! | `scale` | disables all limits, or raises them together |
+//! | `status` | the statuses that tell a caller to back off, or why its agent was rejected |
 
 mod bucket_table;
 mod caller;

@@ -1,33 +1,37 @@
-//! The rate limiter of one process: token buckets for each caller and category, and the counts of refusals.
+//! The per-process rate limiter: token buckets for each caller and category, and counters of rejected
+//! requests.
 
 use conclave_grpc_web::Status;
 
 use crate::{BucketTable, CallerId, CallerKind, Category, RateSettings, Rates, Scale, limited_category};
 
-/// The most memory for one caller in one category: its longest text, and its place in two half-empty trees.
+/// Worst-case memory use of one caller in one category, in bytes: the longest caller id plus its entries in
+/// two half-full B-trees.
 const ENTRY_BYTES_MAX: usize = 512;
 
-/// How often callers of one kind were refused in one category.
+/// The number of rate limit rejections for one category and kind of caller.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejections {
     /// The category's name.
     pub category: String,
-    /// The kind of the caller that had no room.
+    /// The kind of caller that exceeded its limit.
     pub kind: CallerKind,
-    /// The number of refusals.
+    /// The number of rejections.
     pub count: u64,
 }
 
 /// The metrics of a [`Limiter`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LimitCounters {
-    /// The refusals. Categories are constants of this program, so the list stays short.
+    /// The rejection counts by category and caller kind. Category names are compile-time constants, so the
+    /// list stays short.
     pub rejections: Vec<Rejections>,
-    /// See [`BucketTable::evictions`].
+    /// The number of callers evicted from the table before their buckets had refilled. See
+    /// [`BucketTable::evictions`].
     pub evictions: u64,
 }
 
-/// The rate limits of one process.
+/// Enforces the rate limits of all callers within one process.
 #[derive(Debug)]
 pub struct Limiter {
     settings: RateSettings,
@@ -37,7 +41,7 @@ pub struct Limiter {
 }
 
 impl Limiter {
-    /// Creates a limiter in which nothing has been spent.
+    /// Creates a limiter in which every caller starts with a full allowance.
     #[must_use]
     pub fn new(settings: RateSettings, scale: Scale) -> Self {
         let table = BucketTable::new(settings.max_memory_mib as usize * ((1 << 20) / ENTRY_BYTES_MAX));
@@ -49,10 +53,10 @@ impl Limiter {
         }
     }
 
-    /// Charges `cost` to all `callers`, or to none.
+    /// Charges `cost` either to all `callers` or to none of them.
     ///
     /// # Errors
-    /// The milliseconds until all of them have room.
+    /// If any caller would exceed its limit, returns the milliseconds until all of them can afford the cost.
     pub fn spend(
         &mut self,
         callers: &[CallerId],
@@ -68,19 +72,19 @@ impl Limiter {
         })
     }
 
-    /// Charges `cost` to all `callers`, even if they have no room.
+    /// Charges `cost` to all `callers`, even if that exceeds their limits.
     pub fn overdraw(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
         let spends = self.spends(callers, category, cost);
         self.table.overdraw(&spends, now_ns);
     }
 
-    /// Gives `cost` back to all `callers`, who have paid it in advance.
+    /// Refunds a `cost` that was charged to all `callers` in advance.
     pub fn refund(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) {
         let spends = self.spends(callers, category, cost);
         self.table.refund(&spends, now_ns);
     }
 
-    /// The milliseconds until [`Limiter::spend`] would succeed; 0 if it would now.
+    /// Returns the milliseconds until [`Limiter::spend`] would succeed, or 0 if it would succeed now.
     pub fn delay_ms(&mut self, callers: &[CallerId], category: Category, cost: u64, now_ns: u64) -> u64 {
         let spends = self.spends(callers, category, cost);
         self.table
@@ -89,14 +93,15 @@ impl Limiter {
             .map_or(0, |denied| denied.delay_ms)
     }
 
-    /// Adds `status` to the metrics if it comes from a limit that is counted elsewhere, such as a shard's budget.
+    /// Counts `status` in the rejection metrics if it comes from a limit enforced outside this limiter, such
+    /// as a shard's storage budget.
     pub fn count_other_refusal(&mut self, status: &Status, kind: CallerKind) {
         if let Some(category) = limited_category(status).filter(|name| Category::named(name).is_none()) {
             self.count(&category, kind);
         }
     }
 
-    /// The metrics since this limiter was created.
+    /// Returns the metrics accumulated since this limiter was created.
     #[must_use]
     pub fn counters(&self) -> LimitCounters {
         LimitCounters {
@@ -147,7 +152,7 @@ mod tests {
 
     #[test]
     fn twenty_agents_at_one_address_can_post_at_full_speed_for_an_hour() {
-        // Two agents make 12 posts of 8 envelopes in a second.
+        // A pair of agents makes 12 posts per second at 8 envelopes each, so each agent publishes 48.
         const ENVELOPES_PER_SECOND: u64 = 48;
         let mut limiter = Limiter::new(RateSettings::default(), Scale::default());
         let agents: Vec<_> = (0..20).map(agent_in_the_office).collect();
@@ -191,7 +196,8 @@ mod tests {
         }
     }
 
-    /// How many of `callers` can each spend the whole default rate of one, after each other.
+    /// Returns how many of `callers` are admitted when each in turn spends one caller's entire default upload
+    /// allowance.
     fn admitted(overrides: &str, callers: impl Iterator<Item = String>) -> usize {
         let mut settings = RateSettings::default();
         settings.set_overrides(overrides).unwrap();

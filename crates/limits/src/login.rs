@@ -1,25 +1,26 @@
-//! Who a caller is to the app that the deployment serves (docs/decisions/0065-users-in-the-registry.md).
+//! A caller's identity in the app that the deployment serves (docs/decisions/0065-users-in-the-registry.md).
 
 use conclave_crypto::{AgentName, PrincipalId, UserId};
 use conclave_grpc_web::Status;
 
 use crate::status::other_user;
 
-/// What a token's claim, or the app's own `authenticate`, says about a caller.
+/// A caller's login status in the app, as established by a token's claim or by the app's own `authenticate`
+/// function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Login {
-    /// The deployment has no users.
+    /// The deployment does not use logins.
     NotOffered,
-    /// The deployment has users, and the caller is none of them.
+    /// The deployment uses logins, but the caller is not logged in.
     Absent,
-    /// The caller is this user.
+    /// The caller is logged in as this user.
     User(UserId),
-    /// The app vouches that the caller is its program with this name.
+    /// The app vouches for the caller as one of its own programs, with this name.
     Program(AgentName),
 }
 
 impl Login {
-    /// The user, if the caller is one.
+    /// Returns the logged-in user, if any.
     #[must_use]
     pub const fn user(&self) -> Option<&UserId> {
         match self {
@@ -28,11 +29,12 @@ impl Login {
         }
     }
 
-    /// Checks that the caller may use a device of the user `owner`. A key that stays in a browser after a logout is
-    /// not enough.
+    /// Checks that the caller is logged in as `owner`, the user to whom a device belongs. The device's key
+    /// alone is not enough, because it remains in the browser after a logout.
     ///
     /// # Errors
-    /// UNAUTHENTICATED if the caller is no user, and PERMISSION_DENIED if it is another.
+    /// UNAUTHENTICATED if the caller is not logged in as a user, or PERMISSION_DENIED if it is logged in as a
+    /// different user.
     pub fn check_owns_device(&self, owner: PrincipalId) -> Result<(), Status> {
         match self.user() {
             Some(user) if user.principal_id() == owner => Ok(()),

@@ -1,9 +1,9 @@
-//! A counting semaphore with a quota for each caller, for a resource such as bytes of memory or connections to a
-//! server. It never waits. Its permits are [`Lease`]s, which expire unless they are renewed.
+//! A non-blocking counting semaphore with a per-caller quota, for resources such as bytes of memory or
+//! connections to a server. Its permits are [`Lease`]s, which expire unless they are renewed.
 //!
-//! One caller gets at most a third of a [`Pool`]. A reserve on top serves callers that use very little, so small calls
-//! still work while a few callers hold everything else. All [guests](crate::Caller::is_guest) together get at most half,
-//! and never the reserve.
+//! One caller can hold at most a third of a [`Pool`]. An additional reserve serves callers that use very
+//! little, so small calls still succeed while a few callers hold everything else. All
+//! [guests](crate::Caller::is_guest) together can hold at most half, and never use the reserve.
 
 mod eviction;
 mod transfer;
@@ -18,15 +18,18 @@ use crate::CallerId;
 pub use eviction::{Evictable, Eviction, has_stalled};
 pub use transfer::Transfer;
 
-/// The reserve is this part of the capacity.
+/// The pool's capacity divided by this is the size of the additional reserve for callers that hold very
+/// little.
 const RESERVE_PART: u64 = 8;
-/// A caller may use the reserve while it holds at most this part of the capacity.
+/// A caller may use the reserve as long as it holds no more than the pool's capacity divided by this.
 const SMALL_PART: u64 = 128;
-/// A lease ends if it is not resized between two checks this far apart. The runtime can cancel a request without
-/// running its destructors, and its lease must not stay for ever.
+/// The minimum interval between checks for abandoned leases. A lease that is not resized between two checks
+/// is released, because the runtime can cancel a request without running its destructors, which would
+/// otherwise leak the lease.
 const CHECK_INTERVAL_NS: u64 = 120_000_000_000;
 
-/// A number of units that callers acquire. Clones share the same units.
+/// A non-blocking semaphore from which callers lease units of a resource, subject to a per-caller quota.
+/// Clones share the same units.
 #[derive(Clone, Debug)]
 pub struct Pool(Rc<RefCell<State>>);
 
@@ -42,7 +45,8 @@ struct State {
     checked_ns: u64,
 }
 
-/// A guest shares no quota with a caller that has a credential, even if both are known only by the same address.
+/// The key under which a caller's leases are totalled. Includes `is_guest` so that a guest never shares a
+/// quota with a caller that has a credential, even if both are identified only by the same address.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Holder {
     id: CallerId,
@@ -58,10 +62,11 @@ struct Entry {
 }
 
 impl Pool {
-    /// How many callers can use their whole quota at once.
+    /// The number of callers that can hold their full quota at the same time. Each quota is the pool's
+    /// capacity divided by this.
     pub const QUOTAS: u64 = 3;
 
-    /// Creates a pool of `capacity` units, plus an eighth as its reserve.
+    /// Creates a pool of `capacity` units, plus a reserve of an eighth of that.
     #[must_use]
     pub fn new(capacity: u64) -> Self {
         Self(Rc::new(RefCell::new(State {
@@ -70,13 +75,14 @@ impl Pool {
         })))
     }
 
-    /// Starts an empty lease. Without a caller, the lease has no limit and is not counted.
+    /// Creates an empty lease for `caller`. If `caller` is `None`, the lease is unlimited and does not count
+    /// against the pool.
     #[must_use]
     pub fn lease(&self, caller: Option<&CallerId>, now_ns: u64) -> Lease {
         self.start_lease(caller, false, now_ns)
     }
 
-    /// As [`Pool::lease`], within the half that all guests share.
+    /// Like [`Pool::lease`], but draws from the half of the pool that all guests share.
     #[must_use]
     pub fn guest_lease(&self, caller: Option<&CallerId>, now_ns: u64) -> Lease {
         self.start_lease(caller, true, now_ns)
@@ -94,7 +100,7 @@ impl Pool {
         }
     }
 
-    /// The units that are leased now.
+    /// Returns the number of units currently leased.
     #[must_use]
     pub fn used(&self) -> u64 {
         self.0.borrow().used
@@ -102,8 +108,8 @@ impl Pool {
 }
 
 impl State {
-    /// The room of `caller` after it has returned `own_units`, and others have returned `other_units`. For a guest, those
-    /// others must be guests.
+    /// Returns how many more units `caller` could acquire if it released `own_units` and other callers
+    /// released `other_units`. If `caller` is a guest, `other_units` must be held by guests.
     fn room_after(&self, caller: &Holder, own_units: u64, other_units: u64) -> u64 {
         let held = self.held_by(caller) - own_units;
         let used = self.used - own_units - other_units;
@@ -152,7 +158,8 @@ impl State {
     }
 }
 
-/// Units that one caller has acquired. Dropping the lease returns them. Resize it at least every two minutes to keep it.
+/// A number of units that one caller holds from a pool, released on drop. The lease may expire unless it is
+/// resized at least every two minutes.
 #[derive(Debug, Default)]
 pub struct Lease {
     holder: Option<(Pool, Holder)>,
@@ -162,13 +169,13 @@ pub struct Lease {
 }
 
 impl Lease {
-    /// The size of this lease.
+    /// Returns the number of units in this lease.
     #[must_use]
     pub const fn units(&self) -> u64 {
         self.units
     }
 
-    /// How many more units its caller may acquire now.
+    /// Returns how many more units the lease's caller can currently acquire.
     #[must_use]
     pub fn room(&self) -> u64 {
         self.holder.as_ref().map_or(u64::MAX, |(pool, caller)| {
@@ -176,7 +183,9 @@ impl Lease {
         })
     }
 
-    /// Changes the size to `units`. Growing fails, and changes nothing, unless it leaves the caller `spare` more units.
+    /// Tries to resize the lease to `units`, and returns whether it succeeded. Shrinking always succeeds.
+    /// Growing succeeds only if the caller could still acquire `spare` more units afterwards; otherwise
+    /// nothing changes.
     #[must_use]
     pub fn try_resize(&mut self, units: u64, spare: u64) -> bool {
         let fits = units <= self.units || (units - self.units).saturating_add(spare) <= self.room();
@@ -186,7 +195,8 @@ impl Lease {
         fits
     }
 
-    /// Changes the size to `units` without a check, for something that exists already.
+    /// Resizes the lease to `units` without checking any limit, to account for a resource that is already in
+    /// use.
     pub fn resize(&mut self, units: u64) {
         self.units = units;
         let Some((pool, caller)) = &self.holder else {

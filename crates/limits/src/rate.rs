@@ -1,18 +1,20 @@
-//! A rate, such as `6000/60`: the size of a [`TokenBucket`], and the time in which it refills (RATE-020 to RATE-024).
+//! Rates such as `6000/60`, which give the capacity of a [`TokenBucket`] and the seconds it takes to refill
+//! (RATE-020 to RATE-024).
 
 use std::{fmt, str::FromStr};
 
 use crate::TokenBucket;
 
-/// The most rates in one list.
+/// Maximum number of rates in one `Rates` list.
 pub(crate) const RATES_MAX: usize = 3;
-/// The longest window: 30 days.
+/// Maximum length of a rate's window: 30 days.
 const WINDOW_SECONDS_MAX: u32 = 2_592_000;
 const NS_PER_SECOND: u64 = 1_000_000_000;
-/// The text of an empty list.
+/// The text form of an empty list of rates.
 const UNLIMITED: &str = "unlimited";
 
-/// A number of units per window. All may be spent at once, and they refill evenly.
+/// A rate limit, expressed as a number of units per time window. All units may be spent in one burst, and
+/// they refill at a constant rate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
     count: u64,
@@ -20,10 +22,10 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// `count` units per `window_seconds`.
+    /// Creates a rate of `count` units per `window_seconds`.
     ///
     /// # Panics
-    /// If either is 0.
+    /// If either argument is 0.
     #[must_use]
     pub const fn new(count: u64, window_seconds: u32) -> Self {
         assert!(
@@ -36,36 +38,37 @@ impl Rate {
         }
     }
 
-    /// The units per window.
+    /// Returns the number of units allowed per window.
     #[must_use]
     pub const fn count(self) -> u64 {
         self.count
     }
 
-    /// The time in which `units` refill, rounded down.
+    /// Returns the time it takes to refill `units`, in nanoseconds, rounded down.
     #[must_use]
     pub fn refill_ns(self, units: u64) -> u64 {
         let window_ns = u128::from(self.window_seconds) * u128::from(NS_PER_SECOND);
         u64::try_from(u128::from(units) * window_ns / u128::from(self.count)).unwrap_or(u64::MAX)
     }
 
-    /// How long a spend must wait for `bucket`, which counts in nanoseconds. A cost above the count waits until the
-    /// bucket is full, so every spend is admitted in the end.
+    /// Returns how long to wait until `bucket`, whose times must be in nanoseconds, can afford `cost`. A cost
+    /// above the rate's count waits only until the bucket is full, so every charge is eventually admitted.
     #[must_use]
     pub fn wait_ns(self, bucket: TokenBucket, cost: u64, now_ns: u64) -> u64 {
         bucket.wait(self.refill_ns(self.count.saturating_sub(cost)), now_ns)
     }
 }
 
-/// Up to three rates that must all admit a spend. The text is like `6000/60,200000/3600`, or `unlimited`.
+/// Up to three rates, all of which must admit a charge. Written as, for example, `6000/60,200000/3600`, or as
+/// `unlimited`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Rates([Option<Rate>; RATES_MAX]);
 
 impl Rates {
-    /// Admits every spend.
+    /// The empty list, which admits every charge.
     pub const UNLIMITED: Self = Self([None; RATES_MAX]);
 
-    /// The list of `rates`.
+    /// Creates a list from `rates`.
     ///
     /// # Panics
     /// If there are more than three.
@@ -80,7 +83,7 @@ impl Rates {
         list
     }
 
-    /// The rates in order.
+    /// Iterates over the rates, in order.
     pub fn iter(self) -> impl Iterator<Item = Rate> {
         self.0.into_iter().flatten()
     }
@@ -91,22 +94,24 @@ impl Rates {
     }
 }
 
-/// Why a text is not a list of rates. Each message is worded to follow the name of a variable.
+/// An error from parsing a list of rates. Each message is worded to follow the name of the configuration
+/// variable.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RatesError {
-    /// An entry is not two numbers with a slash between them.
+    /// An entry is not of the form `<count>/<seconds>`.
     #[error("{0:?} is neither <count>/<seconds> nor \"{UNLIMITED}\"")]
     Form(String),
-    /// A window is out of range.
+    /// A rate's window is not between 1 second and 30 days.
     #[error("the window {0} is not 1 to {WINDOW_SECONDS_MAX} seconds")]
     Window(u32),
-    /// A count is 0, or so high that one unit would cost nothing.
+    /// A rate's count is 0, or exceeds one unit per nanosecond, at which a unit's cost would round down to
+    /// zero.
     #[error("the count {0} is 0 or more than one per nanosecond")]
     Count(u64),
     /// Two rates have the same window.
     #[error("has two rates for {0} seconds")]
     EqualWindows(u32),
-    /// The list is too long.
+    /// The list has more than three rates.
     #[error("has more than {RATES_MAX} rates")]
     TooMany,
 }

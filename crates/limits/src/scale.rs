@@ -1,13 +1,13 @@
-//! Turns all limits and budgets off, or raises them together.
+//! Disables all limits and budgets, or raises them by a common factor.
 
 use crate::Rates;
 
-/// The operator's adjustment of every limit and budget that counts by caller or by topic.
+/// The operator's global adjustment to all per-caller and per-topic limits and budgets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Scale {
-    /// Whether anything is limited.
+    /// Whether limits are enforced at all.
     pub is_enabled: bool,
-    /// Multiplies every count. At least 1.
+    /// The multiplier applied to every limit. At least 1.
     pub factor: u32,
 }
 
@@ -21,7 +21,7 @@ impl Default for Scale {
 }
 
 impl Scale {
-    /// The rates to enforce in place of `rates`.
+    /// Returns `rates` multiplied by the factor, or unlimited rates if limits are disabled.
     #[must_use]
     pub fn rates(self, rates: Rates) -> Rates {
         if self.is_enabled {
@@ -31,7 +31,7 @@ impl Scale {
         }
     }
 
-    /// The maximum to enforce in place of `count`.
+    /// Returns the limit `count` multiplied by the factor, or `u64::MAX` if limits are disabled.
     #[must_use]
     pub fn count(self, count: u64) -> u64 {
         if self.is_enabled {

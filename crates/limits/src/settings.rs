@@ -1,23 +1,26 @@
-//! The operator's rates, and which of them apply to a caller (RATE-025).
+//! The rate limits configured by the operator, and the lookup of the limits that apply to a caller
+//! (RATE-025).
 
 use std::collections::BTreeMap;
 
 use crate::{CallerId, CallerKind, Category, Flow, Rates};
 
-/// The issuer in an override that matches a subject of every issuer.
+/// The wildcard issuer. An override that uses it matches the JWT subject regardless of the issuer.
 const ANY_ISSUER: &str = "*";
 
-/// An IPv6 /48 network may spend this many times the rates of one /64, so that one /64 cannot stop its neighbours.
+/// The rate limits of an IPv6 /48 network, as a multiple of those of a single /64, so that one /64 cannot
+/// starve its neighbours.
 const QUOTAS_PER_SITE: u64 = 2;
 
-/// The rates that differ from the defaults.
+/// The operator's changes to the default rate limits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RateSettings {
-    /// The most memory that one process uses to count callers, in MiB.
+    /// The maximum memory that each process uses for per-caller rate limit counters, in MiB.
     pub max_memory_mib: u32,
-    /// Without a kind, the rates apply to every kind that has none of its own.
+    /// The configured rates, by category and caller kind. An entry without a kind applies to every kind that
+    /// has no entry of its own.
     rates: Vec<(Category, Option<CallerKind>, Rates)>,
-    /// By the text of the caller.
+    /// The per-caller overrides, keyed by the text form of the caller id.
     overrides: BTreeMap<String, Vec<(Category, Rates)>>,
 }
 
@@ -32,10 +35,11 @@ impl Default for RateSettings {
 }
 
 impl RateSettings {
-    /// Sets the rates called `name`: a category such as `PUBLISH`, or a category and a kind such as `PUBLISH_API_KEY`.
+    /// Parses `value` and sets the rates for `name`, which is either a category, such as `PUBLISH`, or a
+    /// category and a caller kind, such as `PUBLISH_API_KEY`.
     ///
     /// # Errors
-    /// The fault of the name or the value, worded to follow the name of the variable.
+    /// Fails if the name or the value is invalid. The message is worded to follow the variable's name.
     pub fn set(&mut self, name: &str, value: &str) -> Result<(), String> {
         let without_kind = |kind: CallerKind| {
             let category = name.strip_suffix(&kind.name().to_ascii_uppercase())?;
@@ -53,11 +57,11 @@ impl RateSettings {
         Ok(())
     }
 
-    /// Sets the rates of single callers. Semicolons or line breaks separate entries such as
-    /// `api_key:app publish=90000/60 request=unlimited`.
+    /// Sets the rate overrides for individual callers. Entries such as
+    /// `api_key:app publish=90000/60 request=unlimited` are separated by semicolons or line breaks.
     ///
     /// # Errors
-    /// The first fault, with the caller in whose entry it is.
+    /// Returns the first error, prefixed with the caller whose entry is invalid.
     pub fn set_overrides(&mut self, text: &str) -> Result<(), String> {
         for entry in text.split([';', '\n']) {
             let mut words = entry.split_whitespace();
@@ -71,17 +75,19 @@ impl RateSettings {
         Ok(())
     }
 
-    /// Who is counted when `caller` spends in `category`, and at which rates.
+    /// Returns the caller ids to charge when `caller` makes a request in `category`, each with the rates that
+    /// apply to it.
     ///
-    /// An override counts exactly the caller that it names, even a whole site or API key. Without one, the caller is
-    /// counted, and so is its site.
+    /// If an override matches, only the id that it specifies is charged, even if that is a whole site (IPv6
+    /// /48) or API key. Otherwise both the caller and its site are charged.
     pub(crate) fn counts(
         &self,
         category: Category,
         caller: &CallerId,
     ) -> impl Iterator<Item = (CallerId, Rates)> + use<> {
         let overridden = |name: CallerId| self.override_of(category, &name).map(|rates| (name, rates));
-        // An agent's rate is below a stranger's, who could then end the agent's stream by flooding one topic.
+        // Agents are not limited on skipped envelopes. An agent's rate is lower than a stranger's, so a
+        // stranger could otherwise end the agent's stream by flooding one topic.
         let counts = if (category, caller.kind()) == (Category::Transfer(Flow::Skipped), CallerKind::Agent) {
             [None, None]
         } else if !self.overrides.is_empty()
@@ -107,7 +113,8 @@ impl RateSettings {
         })
     }
 
-    /// The rates of the kind, or else those of the category, or else the default.
+    /// Returns the rates configured for `kind` in `category`, falling back to those of the whole category and
+    /// then to the defaults.
     fn of_kind(&self, category: Category, kind: CallerKind) -> Rates {
         let set_for = |kind| {
             let mut rates = self.rates.iter();

@@ -1,4 +1,4 @@
-//! The statuses that tell a caller to wait (RATE-040), or why its agent is refused.
+//! The gRPC statuses that tell a caller to back off (RATE-040), or explain why its agent was rejected.
 
 use std::time::Duration;
 
@@ -11,7 +11,8 @@ const ERROR_INFO: &str = "type.googleapis.com/google.rpc.ErrorInfo";
 const RETRY_INFO: &str = "type.googleapis.com/google.rpc.RetryInfo";
 const CATEGORY: &str = "category";
 
-/// RESOURCE_EXHAUSTED with `google.rpc.ErrorInfo` and `google.rpc.RetryInfo`. It never names the caller.
+/// Builds the RESOURCE_EXHAUSTED status for a rate-limited call, with `google.rpc.ErrorInfo` and
+/// `google.rpc.RetryInfo` details. The status never identifies the caller.
 #[must_use]
 pub fn rate_limited(category: &str, delay_ms: u64) -> Status {
     let error = ErrorInfo {
@@ -28,13 +29,14 @@ pub fn rate_limited(category: &str, delay_ms: u64) -> Status {
         .with_detail(RETRY_INFO, RetryInfo { retry_delay }.encode_to_vec())
 }
 
-/// UNAUTHENTICATED with an `ErrorInfo`, by which a client tells a refused proof from a refused credential.
+/// Builds the UNAUTHENTICATED status for a rejected agent proof. Its `ErrorInfo` lets a client distinguish
+/// this from a rejected credential.
 #[must_use]
 pub fn proof_refused(error: ProofError) -> Status {
     with_reason(Status::unauthenticated(error.to_string()), "AGENT_PROOF_REFUSED")
 }
 
-/// PERMISSION_DENIED with the reason `DEVICE_RETIRED`. No retry can succeed.
+/// Builds a PERMISSION_DENIED status with the reason `DEVICE_RETIRED`. Retrying cannot succeed.
 #[must_use]
 pub fn device_retired() -> Status {
     with_reason(
@@ -43,7 +45,8 @@ pub fn device_retired() -> Status {
     )
 }
 
-/// PERMISSION_DENIED with the reason `OTHER_USER`, for a device that comes with the login of another user.
+/// Builds a PERMISSION_DENIED status with the reason `OTHER_USER`, for a device that presents another user's
+/// login.
 pub(crate) fn other_user() -> Status {
     with_reason(
         Status::permission_denied("this device belongs to another user"),
@@ -60,7 +63,7 @@ fn with_reason(status: Status, reason: &str) -> Status {
     status.with_detail(ERROR_INFO, info.encode_to_vec())
 }
 
-/// The delay of a status from [`rate_limited`], in milliseconds.
+/// Returns the retry delay of a status built by [`rate_limited`], in milliseconds.
 #[must_use]
 pub fn retry_delay_ms(status: &Status) -> Option<u64> {
     let delay = RetryInfo::decode(status.detail(RETRY_INFO)?).ok()?.retry_delay?;
@@ -68,7 +71,7 @@ pub fn retry_delay_ms(status: &Status) -> Option<u64> {
     nanoseconds.div_ceil(1_000_000).try_into().ok()
 }
 
-/// The category of a status from [`rate_limited`].
+/// Returns the rate limit category of a status built by [`rate_limited`].
 #[must_use]
 pub fn limited_category(status: &Status) -> Option<String> {
     let metadata = ErrorInfo::decode(status.detail(ERROR_INFO)?).ok()?.metadata;

@@ -1,4 +1,4 @@
-//! Translates the operator's commands into calls of the [`Registry`].
+//! Translates the operator's commands into calls to the [`Registry`].
 
 use conclave_crypto::{Randomness, WIRE_VERSION, registry_keys::ROTATION_NOTICE_SECONDS};
 use conclave_grpc_web::Status;
@@ -9,11 +9,11 @@ use conclave_topiclog::command::{Body, Command, RestorePlan, Step};
 use prost::bytes::Bytes;
 use serde_json::{Value, json};
 
-/// Runs a method of the Registry object: an operator's command, or else anything that [`Registry::handle`] serves.
-/// `now_ns` is the time in nanoseconds since the Unix epoch.
+/// Handles a call to the Registry's Durable Object. Operator commands are run here, and every other method is
+/// passed to [`Registry::handle`]. `now_ns` is the time in nanoseconds since the Unix epoch.
 ///
 /// # Errors
-/// UNIMPLEMENTED for an unknown method, INVALID_ARGUMENT for a bad field, or the Registry's own error.
+/// UNIMPLEMENTED for an unknown method, INVALID_ARGUMENT for an invalid field, or the Registry's own error.
 pub fn handle(
     registry: &Registry<impl Sql>,
     method: &str,
@@ -82,11 +82,12 @@ fn describe(device: &Device) -> Value {
     })
 }
 
-/// Checks a restore for a key that is not the pinned one, for data that this release cannot read, and for a seed that the
-/// deployment lacks. Calls no object, because the Registry may be damaged or stopped.
+/// Checks that a backup can be restored: its key must match the pinned key, this release must be able to read
+/// its data, and any seed that it needs must be configured. Makes no calls to Durable Objects, because the
+/// Registry may be damaged or stopped.
 ///
 /// # Errors
-/// FAILED_PRECONDITION if the restored Registry would not open.
+/// FAILED_PRECONDITION if the restored Registry would fail to open.
 pub fn check_restore(configuration: &RegistryConfiguration, plan: &RestorePlan) -> Result<(), Status> {
     if let Some(first_key) = plan.first_key.as_deref()
         && let Some(pinned) = configuration.pin_against(first_key)

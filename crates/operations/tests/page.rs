@@ -9,7 +9,7 @@ const PAGE: &str = include_str!("../../../docs/configuration.md");
 /// Sample values for the `<…>` part of a name.
 const PLACEHOLDERS: [(&str, &str); 2] = [("<number>", "1"), ("<name>", "ops")];
 
-/// One row of one of the page's tables of variables.
+/// A row from one of the variable tables in `docs/configuration.md`.
 struct Row {
     name: &'static str,
     value: &'static str,

@@ -31,7 +31,8 @@ pub(crate) fn public_https_domain(origin: &Origin) -> Result<&str, AddressError>
     origin.public_domain().ok_or(AddressError::NotPublic)
 }
 
-/// Whether `host` is `pattern`. `*.example.org` needs at least one more label, and `*` matches every host.
+/// Returns whether `host` matches `pattern`. `*.example.org` matches only subdomains, and `*` matches every
+/// host.
 pub(crate) fn matches(pattern: &str, host: &str) -> bool {
     match pattern.strip_prefix('*') {
         Some(ending) => host.ends_with(ending),
@@ -43,7 +44,7 @@ fn entries(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim).filter(|_| !list.is_empty())
 }
 
-/// The domains that webhooks may have, such as `hooks.example.org, *.example.com`. The default has none.
+/// The domains allowed in webhook URLs, such as `hooks.example.org, *.example.com`. Empty by default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Domains(Vec<String>);
 
@@ -70,12 +71,13 @@ impl FromStr for Domains {
     }
 }
 
-/// Servers on the backend's own machine that both channels may reach, such as `http://127.0.0.1:9000`. The default has none.
+/// The origins on the backend's own machine that webhooks and Web Push may be sent to, such as
+/// `http://127.0.0.1:9000`. Empty by default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LocalOrigins(Vec<Origin>);
 
 impl LocalOrigins {
-    /// Whether no local server can be reached.
+    /// Returns `true` if no local origin is allowed.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()

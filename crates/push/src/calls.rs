@@ -1,4 +1,4 @@
-//! The messages between the Worker, the Dispatcher and the shards. Every call is safe to run twice.
+//! The messages exchanged between the Worker, the Dispatcher and the shards. Every call is idempotent.
 
 use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::Subscription;
@@ -6,12 +6,12 @@ use prost::Message;
 
 use crate::{event::Event, target::Target};
 
-/// Names a recipient, and proves that the caller made it.
+/// A push recipient's id, with the proof that the caller registered that recipient.
 #[derive(Clone, PartialEq, Message)]
 pub struct Owner {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) id: Bytes,
-    /// SHA-256. The secret itself never leaves the Worker.
+    /// The SHA-256 hash of the recipient's secret. The secret itself never leaves the Worker.
     #[prost(bytes = "bytes", tag = "2")]
     pub(crate) secret_hash: Bytes,
 }
@@ -19,29 +19,29 @@ pub struct Owner {
 /// The caller whose limits a request counts against.
 #[derive(Clone, PartialEq, Message)]
 pub struct Payer {
-    /// The text of its account.
+    /// The caller's account id, in text form.
     #[prost(string, tag = "1")]
     pub account: String,
-    /// Whether the operator has lifted its limits.
+    /// Whether the operator has exempted the caller from limits.
     #[prost(bool, tag = "2")]
     pub is_exempt: bool,
 }
 
-/// A valid Register, of either channel.
+/// A validated Register request, for either a webhook or Web Push.
 #[derive(Clone, PartialEq, Message)]
 pub struct Register {
-    /// Always set.
+    /// Where to send the recipient's pushes. Always `Some`.
     #[prost(oneof = "Target", tags = "1, 2")]
     pub target: Option<Target>,
-    /// The recipient.
+    /// The recipient to register, and the proof of ownership.
     #[prost(message, required, tag = "3")]
     pub owner: Owner,
-    /// The caller.
+    /// The caller whose limits the request counts against.
     #[prost(message, required, tag = "4")]
     pub payer: Payer,
 }
 
-/// The valid changes of an UpdateSubscriptions.
+/// The validated additions and removals of an UpdateSubscriptions request.
 #[derive(Clone, PartialEq, Message)]
 pub struct Changes {
     #[prost(message, repeated, tag = "1")]
@@ -50,43 +50,46 @@ pub struct Changes {
     pub(crate) removes: Vec<Bytes>,
 }
 
-/// A valid UpdateSubscriptions.
+/// A validated UpdateSubscriptions request.
 #[derive(Clone, PartialEq, Message)]
 pub struct Update {
-    /// What to add and remove.
+    /// The subscriptions to add and remove.
     #[prost(message, required, tag = "1")]
     pub changes: Changes,
-    /// The recipient.
+    /// The recipient to update, and the proof of ownership.
     #[prost(message, required, tag = "2")]
     pub owner: Owner,
-    /// The caller.
+    /// The caller whose limits the request counts against.
     #[prost(message, required, tag = "3")]
     pub payer: Payer,
 }
 
-/// Topics that a shard should begin or cease to watch for eligible envelopes.
+/// Topics that a shard should start or stop watching for envelopes that are eligible for a push.
 #[derive(Clone, PartialEq, Message)]
 pub struct Watch {
-    /// Rises with every update. A shard ceases to watch a topic only if no later version has asked for it.
+    /// A version that increases with every subscription update. A shard stops watching a topic only if no
+    /// watch with a later version has requested it.
     #[prost(uint64, tag = "1")]
     pub version: u64,
-    /// Distinct topics.
+    /// The topics, without duplicates.
     #[prost(bytes = "bytes", repeated, tag = "2")]
     pub topics: Vec<Bytes>,
 }
 
-/// A shard's answer when it begins to watch.
+/// A shard's response to a request to start watching topics.
 #[derive(Clone, PartialEq, Message)]
 pub struct Heads {
-    /// The newest id of each topic, or 0. The shard reports every eligible envelope above it.
+    /// The newest sequence id of each topic, or 0 if it has none. The shard will report every push-eligible
+    /// envelope with a higher id.
     #[prost(uint64, repeated, tag = "1")]
     pub sequence_ids: Vec<u64>,
 }
 
-/// The oldest eligible envelopes that a shard still lists.
+/// A batch of the oldest push-eligible envelopes in a shard's outbox, which the shard hands over to the
+/// Dispatcher.
 #[derive(Clone, PartialEq, Message)]
 pub struct HandOver {
-    /// In the order of their ids.
+    /// One event per envelope, ordered by sequence id.
     #[prost(message, repeated, tag = "1")]
     pub events: Vec<Event>,
 }

@@ -1,4 +1,5 @@
-//! Decides which envelopes are eligible for a push (PUSH-219), and which subscribers each one wakes (PUSH-230).
+//! Decides which envelopes are eligible for a push (PUSH-219), and which subscribers each one wakes
+//! (PUSH-230).
 
 use bytes::Bytes;
 use conclave_crypto::{PrincipalId, invitation_topic};
@@ -15,12 +16,13 @@ use crate::{target::Channel, webhook::hmac};
 pub(crate) const HMAC_KEY_BYTES: usize = 42;
 pub(crate) const HMAC_KEYS_MAX: usize = 3;
 const SENDER_HMAC_BYTES: usize = 32;
-/// A sender changes its key every 30 days.
+/// The length of an HMAC key epoch. A sender rotates its key every 30 days.
 const EPOCH_NS: u64 = 2_592_000 * 1_000_000_000;
-/// The most data that is hashed for one envelope. Its other subscribers are woken unchecked.
+/// The maximum number of bytes hashed per envelope to recognise its sender. Once this is used up, the
+/// remaining subscribers are woken without the check.
 const HASHED_BYTES_MAX: usize = 16 << 20;
 
-/// An eligible envelope.
+/// A stored envelope that is eligible for a push, reduced to what the Dispatcher needs.
 #[derive(Clone, PartialEq, Message)]
 pub struct Event {
     #[prost(bytes = "bytes", tag = "1")]
@@ -31,25 +33,26 @@ pub struct Event {
     server_ns: u64,
     #[prost(bool, tag = "4")]
     is_commit_or_proposal: bool,
-    /// Empty unless the envelope has one of the right length.
+    /// The envelope's sender HMAC, or empty if it is missing or has the wrong length.
     #[prost(bytes = "bytes", tag = "5")]
     sender_hmac: Bytes,
-    /// What `sender_hmac` covers. A shard adds it for the hand-over, and does not store it twice.
+    /// The message data that `sender_hmac` covers. The shard only fills it in when handing the event to the
+    /// Dispatcher, to avoid storing it twice.
     #[prost(bytes = "bytes", tag = "6")]
     data: Bytes,
-    /// See `NewEnvelope::inviter`.
+    /// The principal id of the user who published this invitation, or empty. See `NewEnvelope::inviter`.
     #[prost(bytes = "bytes", tag = "7")]
     inviter: Bytes,
 }
 
 impl Event {
-    /// The topic of the envelope.
+    /// Returns the envelope's topic.
     #[must_use]
     pub fn topic(&self) -> &[u8] {
         &self.topic
     }
 
-    /// The event of a stored envelope, or `None` if it is not eligible.
+    /// Returns the event for a stored envelope, or `None` if the envelope is not eligible for a push.
     #[must_use]
     pub fn of(envelope: &NewEnvelope, receipt: &Receipt) -> Option<Self> {
         let sender_hmac = match TopicKind::from_byte(*envelope.topic.first()?)? {
@@ -74,7 +77,7 @@ impl Event {
         })
     }
 
-    /// The user who has published this invitation.
+    /// Returns the user who published the envelope, if it is an invitation from a logged-in user.
     pub(crate) fn inviter(&self) -> Option<PrincipalId> {
         self.inviter[..].try_into().ok().map(PrincipalId::from_bytes)
     }
@@ -85,7 +88,8 @@ impl Event {
         !self.sender_hmac.is_empty()
     }
 
-    /// Adds the stored body. Without it, the sender is woken like everybody else.
+    /// Attaches the message data from the envelope's stored body. Without it, the sender cannot be recognised
+    /// and is woken like any other subscriber.
     pub fn add_body(&mut self, body: Bytes) {
         self.data = group_message(body).unwrap_or_default().data;
     }
@@ -102,19 +106,21 @@ pub(crate) fn is_welcome(topic: &[u8]) -> bool {
     topic.first() == Some(&(TopicKind::Welcome as u8))
 }
 
-/// One stored subscription.
+/// A recipient's stored subscription to one topic.
 pub(crate) struct Subscriber {
     pub(crate) channel: Channel,
-    /// Only envelopes above this id count (PUSH-216).
+    /// The sequence id at which the subscription starts. Only envelopes with a higher id trigger a push
+    /// (PUSH-216).
     pub(crate) start: u64,
     pub(crate) include_commits: bool,
     pub(crate) epoch_base: u64,
-    /// The keys of the epochs from `epoch_base` on, joined.
+    /// The concatenated HMAC keys of consecutive epochs, starting at `epoch_base`.
     pub(crate) keys: Bytes,
 }
 
 impl Subscriber {
-    /// The key of the allowlist, if this is a browser that has subscribed to its invitation `topic` with a key.
+    /// Returns the key of the subscriber's inviter allowlist, if the subscriber is a browser that subscribed
+    /// to its invitation `topic` with a key.
     pub(crate) fn allowlist_key(&self, topic: &[u8]) -> Option<&[u8; HMAC_KEY_BYTES]> {
         let applies = self.channel == Channel::WebPush && invitation_topic::owner(topic).is_some();
         self.keys.first_chunk().filter(|_| applies)
@@ -124,12 +130,13 @@ impl Subscriber {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Wake,
-    /// The subscriber has sent the envelope.
+    /// No push is sent, because the subscriber is the envelope's sender.
     Suppress,
     Skip,
 }
 
-/// Decides which subscribers one event wakes, within its budget for hashing.
+/// A filter that decides which subscribers an event wakes, and caps the hashing spent on recognising the
+/// sender.
 pub(crate) struct SubscriberFilter<'a> {
     pub(crate) event: &'a Event,
     hashed_bytes: usize,
@@ -145,7 +152,8 @@ impl<'a> SubscriberFilter<'a> {
 
     pub(crate) fn verdict(&mut self, subscriber: &Subscriber) -> Verdict {
         let event = self.event;
-        // A message without its sender's mark is for programs. A browser would have to show a notification for it.
+        // A group message without a sender HMAC is meant for programs. Skip browsers, which would have to
+        // show a notification for it.
         let is_for_programs = !is_welcome(&event.topic) && event.sender_hmac.is_empty();
         if event.sequence_id <= subscriber.start
             || (event.is_commit_or_proposal && !subscriber.include_commits)
@@ -159,7 +167,8 @@ impl<'a> SubscriberFilter<'a> {
         }
     }
 
-    /// `None` if that cannot be checked.
+    /// Returns whether `subscriber` sent the envelope, or `None` if the data or key is missing or the hashing
+    /// budget is used up.
     fn is_sender(&mut self, subscriber: &Subscriber) -> Option<bool> {
         let event = Some(self.event).filter(|event| !event.data.is_empty())?;
         let index = (event.server_ns / EPOCH_NS).checked_sub(subscriber.epoch_base)?;

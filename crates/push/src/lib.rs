@@ -1,11 +1,13 @@
 #![forbid(unsafe_code)]
-//! The rules of push notifications (PUSH), with two channels: webhooks and Web Push. The caller supplies storage, time,
-//! randomness and the network (docs/decisions/0061-push.md).
+//! The push notification logic (PUSH) for two channels: webhooks and Web Push. The caller supplies storage,
+//! time, randomness and the network (docs/decisions/0061-push.md).
 //!
-//! - [`dispatcher`]: stores recipients, subscriptions and waiting deliveries, and chooses what to send. Start here;
-//! - [`request`]: the checks of the RPCs that need no storage; [`calls`]: what the Worker and the objects send each other;
+//! - [`dispatcher`]: stores recipients, subscriptions and pending deliveries, and chooses what to send. Start
+//!   here;
+//! - [`request`]: the RPC validation that needs no storage;
+//! - [`calls`]: the messages between the Worker and the Durable Objects;
 //! - [`event`]: which envelopes wake which subscribers;
-//! - [`target`]: where a recipient's pushes go; `webhook` and `web_push` are its two channels;
+//! - [`target`]: where a recipient's pushes are sent, with `webhook` and `web_push` as the two channels;
 //! - [`settings`], [`address`]: the operator's settings, and the URLs that they allow.
 
 pub mod address;

@@ -1,7 +1,8 @@
-//! The checks of the notification RPCs that need no storage (PUSH-253). They run in the Worker.
+//! The validation of notification RPCs that needs no storage (PUSH-253). It runs in the Worker.
 //!
-//! A request that names an unknown recipient or has the wrong secret must fail for that reason, whatever else is wrong
-//! with it. So each parser returns the [`Owner`] beside the verdict on the rest. No status quotes a request (PUSH-254).
+//! A request with an unknown recipient or the wrong secret must fail for that reason, whatever else is wrong
+//! with it. Each parser therefore returns the [`Owner`] separately from the result of validating the rest.
+//! Statuses never quote the request (PUSH-254).
 
 use std::collections::BTreeSet;
 
@@ -26,27 +27,29 @@ use crate::{
 
 /// The length of a recipient's id and of its secret, in bytes.
 const RECIPIENT_BYTES: usize = 32;
-/// The most adds and removes of one update, together (PUSH-264).
+/// The maximum combined number of additions and removals in one subscription update (PUSH-264).
 pub const CHANGES_MAX: usize = 1_000;
 
-/// `UpdateSubscriptionsRequest.adds` and `removes`, and `Subscription.hmac_keys`.
+/// The protobuf field numbers of `UpdateSubscriptionsRequest.adds` and `removes`, and of
+/// `Subscription.hmac_keys`.
 const ADDS_FIELD: u32 = 3;
 const REMOVES_FIELD: u32 = 4;
 const KEYS_FIELD: u32 = 3;
 
-/// A request with a well-formed id and secret.
+/// A parsed request whose recipient id and secret are well formed, although the rest may be invalid.
 #[derive(Debug)]
 pub struct Parsed<T> {
-    /// The recipient.
+    /// The recipient that the request refers to, and the proof of ownership.
     pub owner: Owner,
-    /// The rest of the request, or the status for a caller who owns the recipient.
+    /// The rest of the request, or the error to return once the caller is known to own the recipient.
     pub content: Result<T, Status>,
 }
 
-/// Parses `NotificationService.Register`. Only the HTTPS channel can be configured (PUSH-210).
+/// Parses a `NotificationService.Register` request. Only the HTTPS (webhook) channel can be configured
+/// (PUSH-210).
 ///
 /// # Errors
-/// INVALID_ARGUMENT if the request does not decode, or its id or secret has the wrong length.
+/// INVALID_ARGUMENT if the request cannot be decoded, or its id or secret has the wrong length.
 pub fn register(message: Bytes, settings: &PushSettings) -> Result<Parsed<Target>, Status> {
     let request: wire::RegisterRequest = decode(message)?;
     let owner = owner(request.recipient_id, &request.recipient_secret)?;
@@ -59,10 +62,10 @@ pub fn register(message: Bytes, settings: &PushSettings) -> Result<Parsed<Target
     Ok(Parsed { owner, content })
 }
 
-/// Parses `WebPushService.Register`.
+/// Parses a `WebPushService.Register` request.
 ///
 /// # Errors
-/// As [`register`].
+/// Same as [`register`].
 pub fn register_web(message: Bytes, settings: &PushSettings) -> Result<Parsed<Target>, Status> {
     let request: web::RegisterRequest = decode(message)?;
     let owner = owner(request.recipient_id.clone(), &request.recipient_secret)?;
@@ -70,28 +73,29 @@ pub fn register_web(message: Bytes, settings: &PushSettings) -> Result<Parsed<Ta
     Ok(Parsed { owner, content })
 }
 
-/// Checks `WebPushService.GetKey`.
+/// Validates a `WebPushService.GetKey` request.
 ///
 /// # Errors
-/// INVALID_ARGUMENT if the request does not decode, and FAILED_PRECONDITION if Web Push is off.
+/// INVALID_ARGUMENT if the request cannot be decoded, and FAILED_PRECONDITION if Web Push is disabled.
 pub fn get_key(message: Bytes, settings: &PushSettings) -> Result<(), Status> {
     decode::<web::GetKeyRequest>(message)?;
     web_push::check_enabled(settings)
 }
 
-/// Parses `Unregister`.
+/// Parses an `Unregister` request.
 ///
 /// # Errors
-/// As [`register`].
+/// Same as [`register`].
 pub fn unregister(message: Bytes) -> Result<Owner, Status> {
     let request: wire::UnregisterRequest = decode(message)?;
     owner(request.recipient_id, &request.recipient_secret)
 }
 
-/// Decodes `UpdateSubscriptions`. Its entries are counted first, because they are far larger once decoded (PUSH-264).
+/// Decodes an `UpdateSubscriptions` request. Its entries are counted first, because they take far more memory
+/// once decoded (PUSH-264).
 ///
 /// # Errors
-/// INVALID_ARGUMENT if the request does not decode, or has too many changes or keys.
+/// INVALID_ARGUMENT if the request cannot be decoded, or has too many changes or keys.
 pub fn decode_update(message: Bytes) -> Result<wire::UpdateSubscriptionsRequest, Status> {
     let entries = |field| Entries::new(message.clone(), field).flatten();
     let mut changes = entries(ADDS_FIELD).chain(entries(REMOVES_FIELD));
@@ -105,7 +109,7 @@ pub fn decode_update(message: Bytes) -> Result<wire::UpdateSubscriptionsRequest,
     decode(message)
 }
 
-/// Parses a decoded `UpdateSubscriptions` (PUSH-215).
+/// Validates a decoded `UpdateSubscriptions` request (PUSH-215).
 ///
 /// # Errors
 /// INVALID_ARGUMENT if the id or secret has the wrong length.

@@ -1,4 +1,4 @@
-//! The operator's settings for push, and the check of a URL against them. Start at `PushSettings::route`.
+//! The operator's push settings, and the validation of URLs against them. Start at `PushSettings::route`.
 
 use conclave_url::{HttpUrl, Origin};
 
@@ -7,12 +7,12 @@ use crate::{
     target::Channel,
 };
 
-/// The shortest lifetime of a recipient, in seconds (CONF-091).
+/// The minimum configurable lifetime of a push recipient, in seconds (CONF-091).
 pub const RECIPIENT_TTL_SECONDS_MIN: u32 = 86_400;
-/// The most attempts that an operator may allow for one delivery.
+/// The maximum configurable number of attempts per delivery.
 pub const ATTEMPTS_MAX: u32 = 10;
 
-/// The push services of the browsers' vendors.
+/// The hosts of the browser vendors' push services.
 const WEB_PUSH_HOSTS: [&str; 5] = [
     "fcm.googleapis.com",
     "jmt17.google.com",
@@ -21,22 +21,23 @@ const WEB_PUSH_HOSTS: [&str; 5] = [
     "*.notify.windows.com",
 ];
 
-/// The operator's settings for push.
+/// The operator's settings for push notifications.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PushSettings {
-    /// The hosts that webhooks may have.
+    /// The domains allowed in webhook URLs.
     pub webhook_domains: Domains,
-    /// Whether browsers can register.
+    /// Whether browsers can register for Web Push.
     pub is_web_enabled: bool,
-    /// Exceptions for development and tests.
+    /// Loopback origins that are allowed as push targets, for development and tests.
     pub local_origins: LocalOrigins,
-    /// A `mailto:` or `https:` URL at which push services can reach the operator. The default is the app's origin.
+    /// A `mailto:` or `https:` URL at which push services can reach the operator. The default is the app's
+    /// origin.
     pub contact: Option<String>,
-    /// Attempts for one delivery, 1 to [`ATTEMPTS_MAX`].
+    /// The maximum number of attempts per delivery, from 1 to [`ATTEMPTS_MAX`].
     pub max_attempts: u32,
     /// How long a recipient lasts after its last renewal, in seconds.
     pub recipient_ttl_seconds: u32,
-    /// The most subscriptions of one recipient (PUSH-217).
+    /// The maximum number of subscriptions per recipient (PUSH-217).
     pub max_topics: u32,
 }
 
@@ -54,11 +55,11 @@ impl Default for PushSettings {
     }
 }
 
-/// The way to an allowed URL.
+/// The destination of a push URL that the settings allow.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Route {
     pub(crate) origin: Origin,
-    /// The name under which concurrent requests are counted.
+    /// The host name used as the key for per-host concurrency limits, or the whole origin for a local server.
     pub(crate) host: String,
     pub(crate) is_local: bool,
 }
@@ -71,7 +72,8 @@ impl PushSettings {
         }
     }
 
-    /// Checks a URL, at its registration and again before each attempt (PUSH-256).
+    /// Checks that the settings allow `url` for `channel`, and returns its destination. Runs at registration
+    /// and again before each attempt (PUSH-256).
     pub(crate) fn route(&self, channel: Channel, url: &str) -> Result<Route, AddressError> {
         let origin = HttpUrl::parse(url)?.origin().clone();
         let is_local = self.local_origins.contains(&origin);
@@ -96,10 +98,11 @@ impl PushSettings {
     }
 }
 
-/// Parses [`PushSettings::contact`]. An empty text gives the default.
+/// Parses [`PushSettings::contact`]. An empty string selects the default.
 ///
 /// # Errors
-/// The reason, worded to follow the variable's name.
+/// Fails unless `text` is a `mailto:` or public `https:` URL. The message is worded to follow the variable's
+/// name.
 pub fn parse_contact(text: &str) -> Result<Option<String>, String> {
     let is_mail = text.starts_with("mailto:") && text.contains('@') && !text.contains(char::is_whitespace);
     let is_site = HttpUrl::parse(text).is_ok_and(|url| address::public_https_domain(url.origin()).is_ok());

@@ -1,29 +1,33 @@
-//! Where a recipient's pushes go, the request that an attempt sends, and what its answer means (PUSH-259).
+//! Where a recipient's pushes are sent, the request that each attempt makes, and how the response is
+//! interpreted (PUSH-259).
 
 use prost::Message;
 
 use crate::{web_push::WebPush, webhook::Webhook};
 
-/// How long one attempt may take, in milliseconds (PUSH-259).
+/// The timeout for one delivery attempt, in milliseconds (PUSH-259).
 pub const ATTEMPT_DEADLINE_MS: u32 = 10_000;
 
-/// One HTTP POST. The platform must follow no redirect, and must not read the answer's body.
+/// An HTTP POST request that delivers a push. The platform must not follow redirects or read the response
+/// body.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Post {
-    /// Secret: it lets anybody push to the recipient.
+    /// The target URL. Keep it secret, because it lets anyone push to the recipient.
     pub url: String,
-    /// Names in lower case, and values.
+    /// The request headers, as pairs of lowercase name and value.
     pub headers: Vec<(&'static str, String)>,
     /// The request's body.
     pub body: Vec<u8>,
-    /// Whether the operator has listed the URL's origin as local. Otherwise only public addresses may be reached.
+    /// Whether the operator has listed the URL's origin as local. Otherwise only public addresses may be
+    /// reached.
     pub is_local: bool,
 }
 
-/// A recipient's address and keys. [`crate::request`] builds it.
+/// The URL that a recipient's pushes are sent to, with the keys to sign or encrypt them. Built by
+/// [`crate::request`].
 #[derive(Clone, PartialEq, prost::Oneof)]
 pub enum Target {
-    /// PUSH's HTTPS channel.
+    /// A webhook, which the PUSH specification calls the HTTPS channel.
     #[prost(message, tag = "1")]
     Webhook(Webhook),
     /// A browser's push subscription.
@@ -69,18 +73,19 @@ pub(crate) enum Channel {
     WebPush,
 }
 
-/// What one answer says.
+/// The outcome of a single delivery attempt, classified from its HTTP status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     Delivered,
-    /// Worth another attempt.
+    /// A temporary failure that is worth retrying.
     Transient,
-    /// Like `Transient`, but the recipient is dead if every attempt ends so.
+    /// The webhook returned 404 or 410. The delivery is retried, and the recipient is deleted if every
+    /// attempt ends this way.
     Missing,
     Rejected,
-    /// The service does not accept our key. That is not the recipient's fault.
+    /// The push service rejected our VAPID key, which is not the recipient's fault.
     Mismatch,
-    /// The recipient is dead.
+    /// The browser's subscription no longer exists, so the recipient is deleted.
     Terminal,
 }
 
@@ -89,7 +94,7 @@ impl Channel {
         if is_web { Self::WebPush } else { Self::Webhook }
     }
 
-    /// The label in the metrics.
+    /// Returns the channel's label in the metrics.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Webhook => "http",
@@ -97,7 +102,8 @@ impl Channel {
         }
     }
 
-    /// The least time between two pushes to one recipient, in milliseconds. Each Web Push shows a notification.
+    /// Returns the minimum interval between two pushes to the same recipient, in milliseconds. Web Push is
+    /// throttled because each push shows a notification.
     pub(crate) const fn rest_ms(self) -> u64 {
         match self {
             Self::Webhook => 0,
@@ -105,8 +111,8 @@ impl Channel {
         }
     }
 
-    /// The wait before a delivery is tried again after this HTTP status, in milliseconds. A push service that throttles us gets
-    /// the minute that XMTP gives to FCM. `Retry-After` is not read.
+    /// Returns the delay before retrying a delivery that failed with `status`, in milliseconds. If a push
+    /// service throttles us, the delay is one minute, as XMTP uses for FCM. `Retry-After` is ignored.
     pub(crate) const fn retry_ms(self, status: Option<u16>) -> u64 {
         match (self, status) {
             (Self::WebPush, Some(429)) => 60_000,
@@ -114,7 +120,7 @@ impl Channel {
         }
     }
 
-    /// Reads an HTTP status. `None` is a timeout or a failed connection.
+    /// Classifies the HTTP status of an attempt. `None` means a timeout or a failed connection.
     pub(crate) const fn answer(self, status: Option<u16>) -> Answer {
         match (self, status) {
             (_, Some(200..=299)) => Answer::Delivered,

@@ -1,6 +1,8 @@
-//! The channel for browsers: Web Push (RFC 8030), its encryption (RFC 8291) and its VAPID tokens (RFC 8292).
+//! The push channel for browsers: Web Push (RFC 8030), its encryption (RFC 8291) and its VAPID tokens (RFC
+//! 8292).
 //!
-//! Every push to a recipient has the same plaintext, a declarative notification. It names no topic.
+//! Every push to a recipient has the same plaintext, a declarative notification that does not identify a
+//! topic.
 
 use aes_gcm::{Aes128Gcm, KeyInit as _, aead::Aead as _};
 use bytes::Bytes;
@@ -23,21 +25,23 @@ use crate::{
     target::{Channel, Post},
 };
 
-/// An uncompressed point of P-256.
+/// The length of an uncompressed P-256 point.
 const PUBLIC_KEY_BYTES: usize = 65;
 const AUTH_BYTES: usize = 16;
 const TITLE_BYTES_MAX: usize = 256;
-/// Every push service takes a body of one record of this size (RFC 8291, section 4).
+/// The encryption record size. Every push service accepts a body that consists of one record of this size
+/// (RFC 8291, section 4).
 const RECORD_BYTES: u32 = 4_096;
 const PLAINTEXT_BYTES_MAX: usize = 3_993;
-/// How long the service keeps a push for a browser that is not running, in seconds. Google allows no more.
+/// How long the push service keeps a push for a browser that is not running, in seconds. This is the maximum
+/// that Google allows.
 const TTL_SECONDS: u32 = 28 * 86_400;
-/// How long a VAPID token is valid, in seconds. RFC 8292 allows a day.
+/// How long a VAPID token is valid, in seconds. RFC 8292 allows up to a day.
 const TOKEN_SECONDS: u64 = 12 * 3_600;
-/// How long one token is reused, in seconds.
+/// How long a VAPID token is reused, in seconds.
 const TOKEN_REUSE_SECONDS: u64 = 3_600;
 
-/// A browser's subscription, and the notification that it gets.
+/// A browser's Web Push subscription, and the fixed notification that is sent to it.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct WebPush {
     #[prost(string, tag = "1")]
@@ -92,7 +96,8 @@ impl WebPush {
         &self.endpoint
     }
 
-    /// What the VAPID token says. It is the same for all browsers of one service and app, for an hour.
+    /// Returns the JSON claims of the VAPID token. They stay the same for an hour across all browsers that
+    /// share a push service and an app.
     pub(crate) fn vapid_claims(&self, route: &Route, contact: Option<&str>, now_ms: u64) -> String {
         let claims = json!({
             "aud": route.origin.to_string(),
@@ -102,7 +107,8 @@ impl WebPush {
         claims.to_string()
     }
 
-    /// The request of one attempt. `None` if the stored key is damaged.
+    /// Builds the encrypted request for one delivery attempt. Returns `None` if the browser's stored key is
+    /// corrupt.
     pub(crate) fn post(&self, route: &Route, token: String, randomness: &mut dyn Randomness) -> Option<Post> {
         Some(Post {
             url: self.endpoint.clone(),
@@ -112,7 +118,7 @@ impl WebPush {
                 ("content-type", "application/octet-stream".to_owned()),
                 ("ttl", TTL_SECONDS.to_string()),
                 ("urgency", "high".to_owned()),
-                // A new push replaces one that the service still holds.
+                // With a constant topic, a new push replaces any that the service has not delivered yet.
                 ("topic", "conclave".to_owned()),
             ],
             body: self.encrypt(&new_key(randomness), random_array(randomness))?,
@@ -120,7 +126,8 @@ impl WebPush {
         })
     }
 
-    /// RFC 8291, section 3.4. `own` and `salt` must be used only once.
+    /// Encrypts the notification as specified in RFC 8291, section 3.4. The ephemeral key `own` and `salt`
+    /// must never be reused.
     fn encrypt(&self, own: &SigningKey, salt: [u8; 16]) -> Option<Vec<u8>> {
         let theirs = PublicKey::from_sec1_bytes(&self.p256dh).ok()?;
         let shared = (theirs.to_projective() * **own.as_nonzero_scalar())
@@ -131,7 +138,7 @@ impl WebPush {
         let secret: [u8; 32] = derive(&self.auth, &shared, &info)?;
         let key: [u8; 16] = derive(&salt, &secret, b"Content-Encoding: aes128gcm\0")?;
         let nonce: [u8; 12] = derive(&salt, &secret, b"Content-Encoding: nonce\0")?;
-        // The byte 2 ends the last record.
+        // The delimiter byte 2 marks the final record.
         let record = [self.plaintext.as_bytes(), &[2]].concat();
         let ciphertext = Aes128Gcm::new(&key.into())
             .encrypt(&nonce.into(), &record[..])
@@ -153,7 +160,7 @@ pub(crate) fn check_enabled(settings: &PushSettings) -> Result<(), Status> {
 
 pub(crate) fn new_key(randomness: &mut dyn Randomness) -> SigningKey {
     loop {
-        // One draw in four billion is not below the order of the group.
+        // About one random value in four billion is not below the group order and has to be redrawn.
         if let Ok(key) = SigningKey::from_slice(&random_array::<32>(randomness)) {
             return key;
         }
@@ -172,7 +179,7 @@ fn derive<const N: usize>(salt: &[u8], secret: &[u8], info: &[u8]) -> Option<[u8
     Some(output)
 }
 
-/// RFC 8292, section 3.
+/// Signs `claims` and returns the value of the VAPID `authorization` header (RFC 8292, section 3).
 pub(crate) fn authorization(vapid: &SigningKey, claims: &str) -> String {
     let signed = [r#"{"typ":"JWT","alg":"ES256"}"#, claims]
         .map(|part| base64url::encode(part.as_bytes()))

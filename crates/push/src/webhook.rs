@@ -1,4 +1,5 @@
-//! PUSH's HTTPS channel: a small JSON body, signed in the form of Standard Webhooks (PUSH-235).
+//! Webhooks, the HTTPS channel of the PUSH specification: a small JSON body, signed in the Standard Webhooks
+//! format (PUSH-235).
 
 use std::ops::RangeInclusive;
 
@@ -16,7 +17,7 @@ use crate::{
 
 const SIGNING_KEY_BYTES: RangeInclusive<usize> = 16..=64;
 
-/// A URL, and the key that signs the requests to it.
+/// A webhook's URL, and the key used to sign requests to it.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Webhook {
     #[prost(string, tag = "1")]
@@ -25,7 +26,7 @@ pub struct Webhook {
     signing_key: Bytes,
 }
 
-/// What one request says.
+/// The content of a webhook request.
 pub(crate) struct Notification<'a> {
     pub(crate) recipient_id: &'a [u8],
     pub(crate) topic: &'a [u8],
@@ -58,7 +59,7 @@ impl Webhook {
         &self.url
     }
 
-    /// The request of one attempt. `id` must be new each time.
+    /// Builds the signed request for one delivery attempt. `id` must be unique to each attempt.
     pub(crate) fn post(&self, notification: &Notification, id: String, now_ms: u64, is_local: bool) -> Post {
         let body = format!(
             r#"{{"topic":"{}","sequence_id":"{}","recipient_id":"{}"}}"#,
@@ -83,7 +84,7 @@ impl Webhook {
     }
 }
 
-/// HMAC-SHA256, ready to be read or compared.
+/// Returns the HMAC-SHA256 of `data`, ready to be finalised or verified.
 pub(crate) fn hmac(key: &[u8], data: &[u8]) -> Hmac<Sha256> {
     Hmac::<Sha256>::new_from_slice(key)
         .expect("HMAC takes a key of any length")

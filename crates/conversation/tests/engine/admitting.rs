@@ -1,4 +1,5 @@
-//! Tests an owner who chooses each conversation, as an app's function `accept` does. Member 0 is that owner.
+//! Tests a host application that admits each conversation individually, as an app's `accept` function does.
+//! Member 0 is the agent that it controls.
 
 use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
 use conclave_conversation::engine::{Accept, Choice, Standing};
@@ -20,7 +21,7 @@ fn admit(world: &mut World, membership: &Membership) {
     world.settle();
 }
 
-/// Member 1 begins the group of members 0 to 2, and the owner admits it.
+/// Has member 1 start a group of members 0 to 2, which member 0 then admits.
 fn admitted_group(world: &mut World) -> Membership {
     let group = world.membership(&[0, 1, 2]);
     assert!(!world.post(1, &group, "hello"));
@@ -140,7 +141,7 @@ fn a_known_agents_waiting_invitations_are_not_among_the_strangers() {
             invite(&mut world, &[50, 100 + other]);
         }
         let store = world.members[0].store.snapshot();
-        // One more entry is the contact's own.
+        // The count includes the contact's own row as well as the invitations.
         assert_eq!(
             store.keys(Table::WatchedConversations).count(),
             INVITATIONS_PER_BEGINNER_MAX + 2

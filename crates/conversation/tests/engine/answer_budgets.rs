@@ -1,4 +1,4 @@
-//! Tests the budget of answer bytes that member 0 has for every other agent.
+//! Tests the byte budget that limits member 0's catch-up responses to each other agent.
 
 use conclave_conversation::engine::Choice;
 use conclave_conversation::engine::limits::{
@@ -10,7 +10,7 @@ use conclave_conversation::store::Table;
 use super::scenario::{inject, recovered, request};
 use super::world::World;
 
-/// More than one page of a long post.
+/// An upper bound on the size of one catch-up page that carries a long post.
 const PAGE_BYTES: u64 = 50_000;
 const REQUESTS: u64 = 100;
 
@@ -18,7 +18,7 @@ fn long_text() -> String {
     "x".repeat(32_000)
 }
 
-/// The bytes of all messages that member 0 has published.
+/// Returns the total size of all messages that member 0 has published.
 fn published_bytes(world: &World) -> u64 {
     let own = world.router.log.iter().filter(|ordered| {
         let sender = ordered.messages.first().map(|message| message.sender());
@@ -27,7 +27,8 @@ fn published_bytes(world: &World) -> u64 {
     own.map(|ordered| ordered.envelope.data.len() as u64).sum()
 }
 
-/// Member 1 asks for the first post once a second, in each conversation in turn. Returns the bytes of the answers.
+/// Has member 1 request the first post once a second, cycling through `conversations`. Returns the total size
+/// of the responses in bytes.
 fn repeat_request(world: &mut World, conversations: &[&Membership]) -> u64 {
     let before = published_bytes(world);
     let requests: Vec<_> = conversations

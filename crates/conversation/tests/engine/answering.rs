@@ -1,4 +1,4 @@
-//! Tests the answers to catch-up requests, and their limits.
+//! Tests the responses to catch-up requests, and their limits.
 
 use conclave_conversation::engine::limits::ANSWERS_PENDING_PER_MEMBER_MAX;
 use conclave_conversation::engine::{ConversationStatus, Ignored};
@@ -71,7 +71,8 @@ fn questions_of_nobody_and_about_nothing_known_do_no_harm() {
     world.settle();
     assert_eq!(world.count(&everyone, "incomplete"), 2, "from each other member");
     let answers = world.count(&everyone, "incomplete") + world.count(&everyone, "page");
-    // Requests on another member's behalf, for another membership, or from ourselves get no answer.
+    // A member does not respond to a request sent on another member's behalf, a request for another
+    // membership, or its own request.
     inject(&mut world, &everyone, 1, asked.clone());
     let mut foreign = asked.clone();
     foreign.membership_hash = MembershipHash::from_bytes([1; 32]);

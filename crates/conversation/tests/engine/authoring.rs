@@ -1,4 +1,4 @@
-//! Tests how posts are bound, proposed, resent and proposed again.
+//! Tests how local posts are stored as intents, proposed, resent and re-proposed.
 
 use conclave_conversation::engine::limits::UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::{RESEND_BASE_MS, RESENDS_MAX};
@@ -8,7 +8,7 @@ use conclave_conversation::values::{ActionProposal, ClosedValue, DirectPacket, P
 
 use super::world::World;
 
-/// Every proposal of a conversation with its author, in the Router's order.
+/// Returns every proposal in a conversation with its author, in the Router's order.
 fn proposals(
     world: &World,
     membership: &conclave_conversation::membership::Membership,
@@ -22,7 +22,7 @@ fn proposals(
         .collect()
 }
 
-/// A world whose members have certified one post.
+/// Creates a world whose members have certified one post.
 fn founded(members: usize) -> World {
     let mut world = World::new(members);
     let everyone = world.everyone();
@@ -71,7 +71,7 @@ fn of_two_proposals_at_one_head_every_member_signs_the_first_and_the_loser_propo
     assert_eq!(before.previous_record_hash(), Some(&chain[0]));
     assert_eq!(after.previous_record_hash(), Some(&chain[1]));
     assert_ne!(before.hash(), after.hash());
-    // The first candidate in the Router's order was signed by all, the other by none.
+    // Every member signed the first proposal in the Router's order, and none signed the competing one.
     assert_eq!(world.count(&everyone, "signature"), 3 * 4);
     world.check(&everyone);
 }
@@ -144,7 +144,7 @@ fn a_lock_outlives_a_restart() {
     world.check(&everyone);
 }
 
-/// Builds a POST by `author` at the head of member `of`, without an engine.
+/// Encodes a proposal of a POST by `author` at member `of`'s head, without using an engine.
 fn post_at_head(
     world: &World,
     of: usize,
@@ -178,7 +178,8 @@ fn post_at_head(
     packet.encode()
 }
 
-/// Sends a plaintext as `sender` in an idle world. Returns why member 0 ignored it, if it did.
+/// Sends a plaintext as `sender` in an idle world. Returns the reason why member 0 ignored it, or `None` if
+/// it was accepted.
 fn taken(world: &mut World, sender: usize, plaintext: &[u8]) -> Option<Ignored> {
     let everyone = world.everyone();
     let locked = locks(world, 0);
@@ -213,7 +214,8 @@ fn a_proposal_elsewhere_than_at_the_head_is_ignored() {
         core.anchor_hash = conclave_conversation::values::AnchorHash::from_bytes([1; 32]);
     });
     assert_eq!(taken(&mut world, 1, &foreign_anchor), Some(Ignored::NotGapFree));
-    // Member 1 would stop if it read a proposal that was built by hand in its name.
+    // Move member 1 past the hand-built proposals: its engine would stop if it read one that was made in its
+    // name.
     world.members[1].feeds.insert(
         conclave_conversation::engine::Feed::Conversation(*everyone.conversation_id()),
         world.router.log.len() as u64,
@@ -386,7 +388,7 @@ fn resends_stop_when_the_certificate_completes_or_another_candidate_commits() {
     world.send(0, &everyone, "mine");
     world.send(1, &everyone, "the other's");
     assert!(world.members[0].timers.contains_key(&resend) && world.members[1].timers.contains_key(&resend));
-    // Everyone signs the first of the two, and the signatures reach the author.
+    // Everyone signs the first of the two proposals, and the signatures reach its author.
     while world.transmit_one(0) || world.transmit_one(1) {}
     for _ in 0..64 {
         for member in 0..3 {

@@ -1,5 +1,5 @@
-//! Tests whom a conversation awaits, and the Router's times from which a shell says since when. Member 0 watches, and
-//! member 1 deviates.
+//! Tests which members a conversation is waiting for, and the Router timestamps from which a shell reports
+//! how long it has waited. Member 0 observes, and member 1 misbehaves.
 
 use conclave_conversation::engine::{CacheInput, Step, WaitingFor};
 use conclave_conversation::membership::Membership;
@@ -30,7 +30,7 @@ fn awaited(world: &World, member: usize, everyone: &Membership) -> Option<(Waiti
     Some((awaited.waiting_for, members.collect()))
 }
 
-/// Lets member 0 read all that waits, and returns its steps.
+/// Has member 0 read all its unread messages, and returns the resulting steps.
 fn read_all(world: &mut World) -> Vec<Step> {
     let mut steps = Vec::new();
     while let Some(input) = world.take_unread(0) {

@@ -1,4 +1,4 @@
-//! Tests which steps share a commit, and which commits wait (decision 0032).
+//! Tests which engine steps share a commit, and which commits are deferred (decision 0032).
 
 use conclave_conversation::engine::timing::COMMIT_DELAY_MS;
 use conclave_conversation::engine::{Batch, TimerId};
@@ -6,7 +6,7 @@ use conclave_conversation::engine::{Batch, TimerId};
 use super::bundles::{in_flight, proposing};
 use super::world::World;
 
-/// Gives member 3 its unread messages as one batch. Returns whether that commits anything.
+/// Feeds member 3 its unread messages as one batch. Returns whether the batch commits anything.
 fn read_all(world: &mut World, batch: &mut Batch) -> bool {
     while let Some(input) = world.take_unread(3) {
         batch.add(world.drive(3, |engine, context| engine.handle(input, context)));
@@ -22,7 +22,8 @@ fn sign(world: &mut World, member: usize) {
     world.transmit_one(member);
 }
 
-/// Member 3 has signed, and holds the step of the author's signature.
+/// Sets up a world in which member 3 has signed a proposal and has read the author's signature, but has
+/// deferred committing that step.
 fn holding() -> (World, Batch) {
     let mut world = proposing(4).0;
     let mut batch = Batch::default();
@@ -53,7 +54,7 @@ fn a_signature_that_completes_nothing_is_committed_with_the_next_publish() {
     assert!(read_all(&mut world, &mut batch));
     assert_eq!(in_flight(&world, 3), [2]);
     assert!(!world.members[3].timers.contains_key(&TimerId::Commit));
-    // Opening verifies that the staged record has all its signatures.
+    // Reopening the store verifies that the staged record has all its signatures.
     world.restart(3);
 }
 

@@ -1,7 +1,8 @@
-//! Tests Router restarts before GENESIS is certified everywhere. Honest members must end with the same GENESIS,
-//! whatever the restarts and late messages.
+//! Tests Router restarts that happen before every member has certified the GENESIS. Honest members must end
+//! up with the same GENESIS, regardless of restarts and late messages.
 //!
-//! Where member 3 of four is Byzantine (the deviant), it runs no engine and the test builds its messages.
+//! In tests where member 3 of four is Byzantine (the deviant), it runs no engine and the test builds its
+//! messages.
 
 use conclave_conversation::certificates::SignerMap;
 use conclave_conversation::engine::Ignored;
@@ -16,7 +17,7 @@ use super::world::World;
 
 const DEVIANT: usize = 3;
 
-/// The last action that a member proposed.
+/// Returns the last action that `author` proposed.
 fn proposed(world: &World, everyone: &Membership, author: usize) -> ActionCore {
     match packets(world, everyone, author, "proposal").pop() {
         Some(DirectPacket::ActionProposal(proposal)) => proposal.action,
@@ -24,7 +25,7 @@ fn proposed(world: &World, everyone: &Membership, author: usize) -> ActionCore {
     }
 }
 
-/// A GENESIS that every member signed.
+/// Builds the record of a GENESIS with every member's signature.
 fn signed_by_all(
     world: &World,
     everyone: &Membership,
@@ -38,7 +39,7 @@ fn signed_by_all(
     action_certified(world, everyone, genesis, &all, anchor)
 }
 
-/// A GENESIS that every member signed and `voters` voted for.
+/// Builds the certified record of a GENESIS with every member's signature and the votes of `voters`.
 fn certified_by(
     world: &World,
     everyone: &Membership,
@@ -54,7 +55,7 @@ fn certified_by(
     VerifiedCertifiedRecord::assemble(record, votes, everyone).unwrap()
 }
 
-/// The deviant sends a plaintext that `away` cannot open.
+/// Sends a plaintext as the Byzantine member, sealed so that the members in `away` cannot open it.
 fn sends(world: &mut World, everyone: &Membership, plaintext: &[u8], away: &[usize]) {
     let message = world.outer_sealed_away(DEVIANT, everyone, plaintext, away);
     world.inject(everyone, message);
@@ -82,7 +83,7 @@ fn transmit_all(world: &mut World, members: &[usize]) {
     }
 }
 
-/// The deviant answers each honest member's last catch-up request with "incomplete".
+/// Has the Byzantine member respond "incomplete" to each honest member's latest catch-up request.
 fn denies(world: &mut World, everyone: &Membership) {
     for requester in 0..DEVIANT {
         if let Some(DirectPacket::CatchUpRequest(request)) =
@@ -94,8 +95,11 @@ fn denies(world: &mut World, everyone: &Membership) {
     }
 }
 
-/// Sets up four members. The `holders` staged a GENESIS and voted, but only the deviant read the votes before the
-/// Router restarted. The others restarted the conversation while the holders were down. Now all are back.
+/// Sets up four members with a GENESIS whose votes only the Byzantine member has seen.
+///
+/// The `holders` staged the GENESIS and voted, but only the Byzantine member read the votes before the Router
+/// restarted. The other members then restarted the conversation while the holders were down. All honest
+/// members are running again on return.
 fn hidden(holders: &[usize]) -> (World, Membership, ActionCore) {
     let (mut world, everyone) = deviating();
     world.send(0, &everyone, "first");
@@ -167,7 +171,8 @@ fn require_one_genesis(world: &World, everyone: &Membership, genesis: &ActionCor
 #[test]
 fn a_certified_genesis_that_was_hidden_over_a_restart_of_the_router_is_the_only_one() {
     let (mut world, everyone, genesis) = hidden(&[0, 1]);
-    // The deviant sends member 2 the certificate, whatever member 2 did before learning of the record.
+    // The Byzantine member sends member 2 the certificate, regardless of what member 2 did before learning of
+    // the record.
     let shown = certified_by(&world, &everyone, &genesis, &[0, 1, DEVIANT]);
     for _ in 0..3 {
         world.settle();
@@ -187,7 +192,8 @@ fn a_certified_genesis_that_was_hidden_over_a_restart_of_the_router_is_the_only_
 #[test]
 fn whoever_staged_a_genesis_signs_no_other_even_when_a_quorum_says_that_it_has_none() {
     let (mut world, everyone, genesis) = hidden(&[0]);
-    // Members 1 and 2 answer before they learn of member 0's staged record; the deviant denies that it exists.
+    // Members 1 and 2 respond before they learn of member 0's staged record, and the Byzantine member denies
+    // that it exists.
     world.run_out();
     let proposals = packets(&world, &everyone, 0, "proposal").len();
     assert_eq!(proposals, 1, "0 proposes no other");
@@ -203,12 +209,13 @@ fn whoever_staged_a_genesis_signs_no_other_even_when_a_quorum_says_that_it_has_n
     assert!(own(0).contains(&genesis.hash().into()));
 }
 
-/// Sets up honest members. Only `holder` staged member 0's GENESIS, and it missed all later messages.
+/// Sets up honest members of which only `holder` has staged member 0's GENESIS. The holder has missed all
+/// later messages.
 fn held_by_one(members: usize, holder: usize) -> (World, Membership, ActionCore) {
     let mut world = World::new(members);
     let everyone = world.everyone();
     world.send(0, &everyone, "first");
-    // The last signature reaches the holder alone.
+    // Only the holder receives the last signature.
     loop {
         let mut moved = false;
         for member in 0..members {
@@ -293,7 +300,8 @@ fn a_certified_genesis_takes_the_place_of_another_one_that_is_staged() {
     world.settle();
     let second = proposed(&world, &everyone, 0);
     assert_ne!(first.hash(), second.hash());
-    // The deviant completes the second GENESIS for member 2, and the so far incomplete first one for the others.
+    // The Byzantine member completes the second GENESIS's action certificate for member 2, and the first
+    // one's, which was incomplete until now, for the other members.
     signs(&mut world, &everyone, &second, &[0, 1]);
     deliver_all(&mut world, &[2]);
     assert_eq!(rows::<StagedRecordRow>(&world, 2).len(), 1);
@@ -307,7 +315,8 @@ fn a_certified_genesis_takes_the_place_of_another_one_that_is_staged() {
     votes(&mut world, &everyone, record_of(&everyone, &first), &[]);
     votes(&mut world, &everyone, record_of(&everyone, &second), &[]);
     world.run_out();
-    // Two honest votes and the deviant's are a quorum for the first; the second never gets one.
+    // Two honest votes and the Byzantine member's form a quorum for the first GENESIS. The second never
+    // reaches a quorum.
     for member in 0..DEVIANT {
         assert_eq!(
             world.chain(member, &everyone).first(),

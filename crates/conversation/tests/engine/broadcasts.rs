@@ -12,7 +12,7 @@ use super::world::World;
 
 const CONTACTS: usize = PROPOSAL_SLOTS_MAX + 4;
 
-/// Member 0 has begun a conversation with each other member.
+/// Sets up a world in which member 0 has started a direct conversation with every other member.
 fn contacts() -> (World, Vec<Membership>) {
     let mut world = World::new(1 + CONTACTS);
     let pairs: Vec<_> = (1..=CONTACTS)
@@ -34,7 +34,7 @@ fn work(world: &mut World, member: usize) {
     while world.transmit_one(member) || world.deliver_one(member) {}
 }
 
-/// Lets time pass, and fires the timers. Nothing is published or read.
+/// Advances the clock by `duration_ms`, firing timers as they fall due. Nothing is published or read.
 fn idle(world: &mut World, duration_ms: u64) {
     let until_ms = world.now_ms + duration_ms;
     let is_due = |world: &World| {
@@ -47,7 +47,7 @@ fn idle(world: &mut World, duration_ms: u64) {
     world.now_ms = until_ms;
 }
 
-/// The positions in `pairs` of the conversations in which member 0 has a publish in flight.
+/// Returns the indices in `pairs` of the conversations in which member 0 has a publish in flight.
 fn publishing(world: &World, pairs: &[Membership]) -> Vec<usize> {
     let index = |id| {
         pairs
@@ -85,7 +85,7 @@ fn absent_members_hold_no_slot() {
         world.crash(absent);
     }
     let requests = broadcast(&mut world, &pairs);
-    // No time passes.
+    // Settling does not advance the clock, so no slot is freed by a timeout.
     world.settle();
     assert!(world.members[0].sent[&requests[CONTACTS - 1]].is_ok());
 }
@@ -183,7 +183,8 @@ fn unread_envelopes_postpone_a_resend_for_a_limited_time() {
     assert_eq!(world.members[0].transmits.len(), 1);
 }
 
-/// Sends many posts to one member. Every publish of the author takes a second, until `rounds` have passed.
+/// Queues many posts to one member, then runs `rounds` rounds in which each of the author's publishes takes
+/// one second.
 fn slowly(rounds: u64) -> (World, Vec<RequestId>) {
     let mut world = World::new(2);
     let pair = world.everyone();

@@ -1,4 +1,5 @@
-//! Tests how messages share a publish, which receipts end it, and when a proposal is resent (decision 0032).
+//! Tests how messages are bundled into one publish, which receipts complete a publish, and when a proposal is
+//! resent (decision 0032).
 
 use conclave_conversation::engine::limits::{BUNDLE_MESSAGES_MAX, SHARING_MESSAGE_BYTES_MAX};
 use conclave_conversation::engine::timing::{GATHER_MS, RESEND_RTTS, RTT_MS_MAX, SEND_ATTEMPTS_MAX};
@@ -8,7 +9,8 @@ use conclave_conversation::store::rows::OutboundRow;
 
 use super::world::World;
 
-/// A conversation with one post, in which member 0 has the head, its next proposal and that post's notice in flight.
+/// Sets up a conversation with one certified post, in which member 0 has three messages in flight: the head
+/// record, its next proposal and the post notice for that proposal.
 pub(crate) fn proposing(members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
@@ -18,7 +20,7 @@ pub(crate) fn proposing(members: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// The number of messages in each unanswered publish.
+/// Returns the number of messages in each of `member`'s in-flight publishes.
 pub(crate) fn in_flight(world: &World, member: usize) -> Vec<usize> {
     world.members[member]
         .transmits
@@ -133,7 +135,8 @@ fn an_echo_from_before_a_crash_is_no_receipt_for_a_longer_bundle() {
     let mut world = World::new(2);
     let everyone = world.everyone();
     assert!(world.post(0, &everyone, "first"));
-    // So long that the head has the same envelope with the proposal as without it.
+    // The post is too long to share an envelope, so the head record's envelope is the same with or without
+    // the proposal.
     world.send(0, &everyone, &"x".repeat(SHARING_MESSAGE_BYTES_MAX));
     world.answer(0, |_| SendOutcome::MessageInvalid);
     world.transmit_and_lose_the_answer(0);
@@ -198,7 +201,7 @@ fn a_catch_up_answer_goes_alone() {
     }
     world.router.send(&world.members[0].transmits[0]);
     while world.deliver_one(0) {}
-    // The proposal, two answers, and the signature.
+    // The publishes are the proposal's bundle, two catch-up responses, and the signature.
     for messages in [3, 1, 1, 1] {
         assert_eq!(world.answer(0, Transmit::accepted).messages.len(), messages);
     }

@@ -19,7 +19,7 @@ use conclave_crypto::WIRE_VERSION;
 use super::scenario;
 use super::world::World;
 
-/// A POST of `author` at the head of member 0's history.
+/// Builds a POST by `author` at the head of member 0's history.
 pub(crate) fn post(world: &World, everyone: &Membership, author: usize, text: &str) -> ActionCore {
     let head = world.history(0, everyone).pop().expect("a head");
     post_at(
@@ -31,7 +31,7 @@ pub(crate) fn post(world: &World, everyone: &Membership, author: usize, text: &s
     )
 }
 
-/// A POST of `author` after a record under an anchor.
+/// Builds a POST by `author` that extends the given record under the given anchor.
 pub(crate) fn post_at(
     world: &World,
     everyone: &Membership,
@@ -102,7 +102,8 @@ pub(crate) fn vote_statement(
     }
 }
 
-/// A record whose action these members signed.
+/// Builds a record copy: the packet that carries `action`'s record with the signatures of `signers`, under
+/// the genesis anchor.
 pub(crate) fn copy_of(
     world: &World,
     everyone: &Membership,
@@ -115,7 +116,7 @@ pub(crate) fn copy_of(
         .into()
 }
 
-/// A record whose action these members signed, under an anchor.
+/// Builds the record of `action` under `anchor`, with the signatures of `signers`.
 pub(crate) fn action_certified(
     world: &World,
     everyone: &Membership,
@@ -135,7 +136,8 @@ pub(crate) fn action_certified(
     VerifiedActionCertifiedRecord::assemble(record, &anchor, signatures, everyone).unwrap()
 }
 
-/// A record under the first anchor that these members signed and stored.
+/// Builds the certified record of `action` under the genesis anchor, with the signatures and votes of
+/// `signers`.
 pub(crate) fn certified(
     world: &World,
     everyone: &Membership,
@@ -153,7 +155,7 @@ pub(crate) fn certified(
     VerifiedCertifiedRecord::assemble(record, votes, everyone).unwrap()
 }
 
-/// A re-anchor that these members voted for.
+/// Builds a completed re-anchor with the votes of `signers`.
 pub(crate) fn completed(
     world: &World,
     everyone: &Membership,
@@ -170,7 +172,7 @@ pub(crate) fn completed(
         .clone()
 }
 
-/// A member's vote for a record.
+/// Signs a durability vote for a record as member `signer`.
 pub(crate) fn vote_for(
     world: &World,
     everyone: &Membership,
@@ -181,7 +183,7 @@ pub(crate) fn vote_for(
     world.members[signer].agent.sign(statement)
 }
 
-/// Builds a member's catch-up answer: a page with `item`, or "incomplete".
+/// Builds a member's catch-up response: a page with `item`, or "incomplete" if there is no item.
 pub(crate) fn answer(
     world: &World,
     responder: usize,

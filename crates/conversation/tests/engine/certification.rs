@@ -28,7 +28,7 @@ fn evidence(world: &World, member: usize, kind: EvidenceKind, subject: SubjectId
         .collect()
 }
 
-/// Returns the envelope with the sender's last ordered message of a kind.
+/// Returns the envelope that carries the last message of the given `kind` from `sender` in the Router's log.
 fn find(world: &World, membership: &Membership, sender: usize, kind: &str) -> Ordered {
     let opened = world.opened(membership);
     let index = opened
@@ -91,7 +91,7 @@ fn a_post_is_certified_among_two_three_four_and_ten() {
     }
 }
 
-// Every copy and every certificate carries the same statements.
+// Each signature or vote arrives many times, because every record copy and certificate repeats it.
 #[test]
 fn a_statement_is_verified_once_however_often_it_arrives() {
     for members in [2, 4, 10] {
@@ -115,10 +115,10 @@ fn a_statement_is_verified_once_however_often_it_arrives() {
                 break;
             }
         }
-        // The notice is not counted: it is not even opened.
+        // Leave out the post notice, which is never even decrypted.
         let messages = world.kinds(&everyone).len() - before - 1;
         assert_eq!(messages, 2 + 3 * members);
-        // Each message has an outer signature besides.
+        // Besides the signatures and votes, each message has an outer signature to verify.
         let statements = 2 * members as u64;
         assert!(
             verified <= statements + messages as u64,
@@ -156,7 +156,7 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
     for member in 0..3 {
         while world.deliver_one(member) {}
     }
-    // Every member has signed; nothing of it is ordered yet.
+    // Every member has signed, but none of the signatures has reached the Router yet.
     let staged = |world: &World| {
         world.members[1]
             .store
@@ -192,7 +192,7 @@ fn three_of_four_signatures_stage_a_record_and_two_remote_votes_certify_it() {
     assert_eq!(votes.len(), 1, "its own vote alone");
     assert_eq!(votes[0].evidence_key, world.members[1].id());
 
-    // Member 1 sends its signature, one copy and one vote, in this order.
+    // Member 1 sends its signature, one record copy and one vote, in that order.
     let before = world.kinds(&everyone).len();
     while world.transmit_one(1) {}
     assert_eq!(
@@ -230,7 +230,7 @@ fn a_member_that_stages_from_a_copy_sends_its_own_copy_before_its_vote() {
     world.members[3].online = false;
     world.send(0, &everyone, "seen late");
     world.settle();
-    // Member 3 reads only the copy of member 1, not the proposal nor the signatures.
+    // Member 3 reads only member 1's record copy, and neither the proposal nor the signatures.
     world.members[3].online = true;
     let copy = find(&world, &everyone, 1, "copy");
     world.deliver(3, &copy);
@@ -303,7 +303,8 @@ fn an_exchange_delivered_twice_is_one_record_and_one_delivery_each() {
     let proposal = find(&world, &everyone, 0, "proposal");
     world.inject(&everyone, proposal.messages[0].clone());
     world.settle();
-    // Two members forget which envelopes they have opened, so the copies reach the protocol.
+    // The restart makes two members forget which envelopes they have opened, so the duplicates reach the
+    // protocol layer.
     let delivery = world.members[2].delivered[0].clone();
     world.acknowledge(2, &delivery);
     world.restart(0);
@@ -376,7 +377,7 @@ fn a_record_received_whole_is_not_voted_for_now_or_after_a_restart() {
     world.send(1, &everyone, "next");
     while world.transmit_one(1) {}
     world.members[3].online = true;
-    // Without the proposal behind it, which member 3 would sign.
+    // Deliver the head record without the proposal that is bundled after it, which member 3 would sign.
     let mut head = find(&world, &everyone, 1, "head");
     head.envelope = wire::envelope(
         &world.keys(&everyone),

@@ -1,4 +1,4 @@
-//! Tests invitations, known agents and blocks. Member 0 is the owner who decides.
+//! Tests invitations, known agents and blocking. Member 0 is the agent that accepts or blocks the others.
 
 use conclave_conversation::engine::{Accept, Choice, Effect, Feed, Ignored, SendError, Standing};
 use conclave_conversation::test_support::Agent;
@@ -7,7 +7,7 @@ use conclave_crypto::{AgentCard, WIRE_VERSION};
 
 use super::world::World;
 
-/// Member 0 accepts no invitation by itself.
+/// Creates a world in which member 0 accepts no invitation automatically.
 fn cautious(members: usize) -> World {
     let mut world = World::new(members);
     world.set_policy(0, |policy| policy.accept = Accept::Nobody);
@@ -93,7 +93,8 @@ fn agents_that_know_each_other_need_no_invitation_topic() {
         [0, 1],
         "only the proposal and its notice"
     );
-    // While a first direct post waits, a group's invitation takes both ways.
+    // Finish the first direct post. While it is pending, a group invitation would go to both the invitation
+    // topic and the direct topic.
     world.settle();
     let before = world.router.log.len();
     assert!(world.post(3, &world.membership(&[0, 1, 3]), "group"));

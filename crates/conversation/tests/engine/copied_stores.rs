@@ -1,4 +1,5 @@
-//! Tests that an engine ends when a copy of its store is used, and that nothing else can end it this way.
+//! Tests that an engine stops when a copy of its store has been used elsewhere, and that nothing else can
+//! trigger that stop.
 
 use conclave_conversation::engine::{Context, Engine, Fatal, Ignored, OpenError};
 use conclave_conversation::store::MemoryStore;
@@ -81,7 +82,8 @@ fn no_replay_of_our_own_messages_ends_us() {
     let mut world = World::new(3);
     let everyone = world.everyone();
     let pair = world.membership(&[0, 1]);
-    // Member 0 proposes under two anchors, loses a head to member 1, and has one post unfinished.
+    // Member 0 proposes under two anchors, loses a race for the head to member 1, and leaves one post
+    // pending.
     world.crash(2);
     world.post(0, &everyone, "first");
     world.restart_router(1);

@@ -1,5 +1,5 @@
-//! Tests random crashes, lost requests and lost answers. Histories must converge, with no double signing and no post
-//! delivered under two tokens.
+//! Tests random crashes, lost requests and lost responses. Histories must converge, with no double signing
+//! and no post delivered under two tokens.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use conclave_crypto::randomness::SeededRandomness;
 use super::scenario::deliveries;
 use super::world::{CrashPoint, World};
 
-/// Seeded random choices.
+/// A seeded source of random choices.
 struct Dice(SeededRandomness);
 
 impl Dice {
@@ -83,7 +83,7 @@ fn run(seed: u64, members: usize) {
     let mut world = if seed.is_multiple_of(2) {
         World::new(members)
     } else {
-        // Then a crash can also fall between two messages of a bundle.
+        // Without bundling, a crash can also occur between two messages that would otherwise share a publish.
         World::unbundled(members)
     };
     let mut dice = Dice(SeededRandomness::new(seed));
@@ -195,7 +195,7 @@ fn what_members_sign_and_check_is_signed_and_checked_outside_their_transactions(
     assert!(signatures() > begun.0 && verifications() > begun.1);
 }
 
-/// The remaining seeds.
+/// Runs the same convergence tests with more seeds.
 mod thorough {
     use super::run;
 

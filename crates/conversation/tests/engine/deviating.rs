@@ -1,5 +1,5 @@
-//! Tests Byzantine members that sign twice, seal to only some members, withhold messages or lie. Member 3 of four (the
-//! deviant) runs no engine; the test builds its messages.
+//! Tests Byzantine members that sign twice, seal messages to only some members, withhold messages or lie.
+//! Member 3 of four (the deviant) runs no engine; the test builds its messages.
 
 use conclave_conversation::engine::{Ignored, Stage, WaitingFor};
 use conclave_conversation::membership::Membership;
@@ -19,7 +19,8 @@ use super::world::World;
 
 const DEVIANT: usize = 3;
 
-/// Four members with one certified post; the fourth runs no engine from here on.
+/// Sets up four members with one certified post, then stops the fourth member's engine so that the test can
+/// act in its name.
 fn four() -> (World, Membership) {
     let mut world = World::new(4);
     let everyone = world.everyone();
@@ -29,7 +30,7 @@ fn four() -> (World, Membership) {
     (world, everyone)
 }
 
-/// The deviant sends a plaintext that `away` cannot open.
+/// Sends a plaintext as the Byzantine member, sealed so that the members in `away` cannot open it.
 fn sends(world: &mut World, everyone: &Membership, plaintext: &[u8], away: &[usize]) {
     let message = world.outer_sealed_away(DEVIANT, everyone, plaintext, away);
     world.inject(everyone, message);
@@ -59,7 +60,7 @@ fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_
     let (mut world, everyone) = four();
     let a = post(&world, &everyone, DEVIANT, "A");
     let b = post(&world, &everyone, 0, "B");
-    // The deviant shows its own proposal to member 2 alone, and then signs member 0's as well.
+    // The Byzantine member shows its own proposal only to member 2, and then also signs member 0's proposal.
     sends(&mut world, &everyone, &proposal(&a), &[0, 1]);
     while world.deliver_one(2) {}
     assert_eq!(locked(&world, &everyone, 2), Some(a.hash()));
@@ -96,7 +97,7 @@ fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_
         own(&world, 2, EvidenceKind::Durability).contains(&chain[1].into()),
         "but voted for"
     );
-    // Member 2 does not sign it after a restart either.
+    // Member 2 does not sign action B after a restart either.
     world.restart(2);
     world.settle();
     assert!(!own(&world, 2, EvidenceKind::Action).contains(&b_sent.hash().into()));
@@ -116,7 +117,8 @@ fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_acti
     let ordered = world.router.log.last().unwrap().clone();
     let input = world.input(2, &ordered);
     let step = world.step(2, input);
-    // Commit the step only up to the moved lock, as a faulty store might. The second action is still not signed.
+    // Commit the step only as far as the lock move, as a faulty store might. Member 2 must still not sign the
+    // second action.
     let moved = step
         .transitions
         .iter()
@@ -130,7 +132,8 @@ fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_acti
     assert!(own(&world, 2, EvidenceKind::Durability).contains(&record_of(&everyone, &b).into()));
 }
 
-/// Member 2 locked the deviant's "A", then received "B" with a certificate of three.
+/// Sets up a world in which member 2 locked the Byzantine member's action "A", and then received "B" with a
+/// certificate of three signatures.
 fn superseded() -> (World, Membership, ActionCore, ActionCore) {
     let (mut world, everyone) = four();
     let a = post(&world, &everyone, DEVIANT, "A");
@@ -181,7 +184,8 @@ fn an_endpoint_that_staged_its_locked_action_refuses_a_conflicting_record_whoeve
     let (mut world, everyone) = four();
     let a = post(&world, &everyone, DEVIANT, "A");
     let b = post(&world, &everyone, 0, "B");
-    // More than f members are faulty here: 0, 1 and 3 sign A and B.
+    // This test exceeds the number of faulty members that the protocol tolerates: members 0, 1 and 3 sign
+    // both A and B.
     let for_a = copy_of(&world, &everyone, &a, &[0, 1, 3]);
     sends(&mut world, &everyone, &for_a.encode(), &[0, 1]);
     world.deliver_one(2);
@@ -342,7 +346,8 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
         .map(|member| locked(&world, &everyone, member).expect("a lock"))
         .collect();
     assert_eq!(locks.len(), 3, "the locks are split");
-    // With split locks, the stall names the author, who has not signed, and reports that another member's proposal is first.
+    // With split locks, the stall report lists the author, who has not signed, and indicates that another
+    // member's proposal is ahead of the local one.
     let stall = |world: &World| {
         let engine = world.members[0].engine.as_ref().expect("an engine");
         engine.stall(everyone.conversation_id())
@@ -371,7 +376,8 @@ fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
         Some(DirectPacket::ActionProposal(proposal)) => proposal.action,
         other => panic!("{other:?}"),
     };
-    // Members 0 and 1 can complete the certificate with the deviant's signature before member 2's is there.
+    // With the Byzantine member's signature, members 0 and 1 can complete the certificate before member 2's
+    // signature arrives.
     let secret = signature(&world, DEVIANT, action.hash())
         .encoded()
         .to_canonical_bytes();
@@ -401,7 +407,8 @@ fn evidence_sealed_away_from_a_member_does_not_stall_the_head() {
         .keys()
         .copied()
         .collect();
-    // Member 2 had staged the record when the copies with the deviant's signature came, so it dropped them.
+    // Member 2 had already staged the record when the copies with the Byzantine member's signature arrived,
+    // so it dropped them.
     assert_eq!(signers, [0, 1, 2].map(|member| world.members[member].id()));
 }
 

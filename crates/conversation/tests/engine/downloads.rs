@@ -1,4 +1,4 @@
-//! Tests that other agents pay for what they make an endpoint download.
+//! Tests that the downloads which other agents cause at an endpoint are charged to those agents' budgets.
 
 use conclave_conversation::binding::{
     ConversationSecret, FRAME_BYTES_MAX, INVITATION_BYTES_MAX, Publication,
@@ -34,7 +34,7 @@ fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, byt
     }
 }
 
-/// Requires that the victim has downloaded no more than `rate` allows in [`SECONDS`], and one envelope.
+/// Asserts that the victim has downloaded no more than `rate` allows in [`SECONDS`], plus one envelope.
 #[track_caller]
 fn require_within(world: &World, victim: usize, rate: ByteRate) {
     let bytes = world.members[victim].downloaded_bytes;
@@ -62,7 +62,7 @@ fn a_member_that_names_two_secrets_in_turn_cannot_make_another_download_its_junk
         }
         require_within(&world, 2, DOWNLOADS_PER_PAYER);
         assert!(world.post(2, &world.membership(&[1, 2]), "to a friend"));
-        // The conversation itself is only late.
+        // The flooded conversation is only delayed, and its post is still certified.
         world.restart(0);
         world.send(0, &everyone, "behind the junk");
         world.run_out();
@@ -70,7 +70,8 @@ fn a_member_that_names_two_secrets_in_turn_cannot_make_another_download_its_junk
     }
 }
 
-/// A group with one long post, begun by a friend of member 2. Only member 2 still runs.
+/// Sets up a group with one long post, started by an agent that member 2 knows. Only member 2 is left
+/// running.
 fn friends_group() -> (World, Membership) {
     let mut world = paced(3, 2);
     let everyone = world.everyone();

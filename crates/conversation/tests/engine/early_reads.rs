@@ -1,4 +1,5 @@
-//! Tests what a page can read before the store's check has ended (decision 0086). Member 0 owns the store.
+//! Tests what a web page can read while its store is still being verified (decision 0086). The store belongs
+//! to member 0.
 
 use conclave_conversation::engine::history::{HistoryPage, HistoryStart};
 use conclave_conversation::engine::limits::EARLY_UNDECIDED_MAX;
@@ -155,7 +156,7 @@ fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_on
     let mut rows = world.members[0].store.snapshot();
     let entries: Vec<WatchedConversationRow> = rows.rows().unwrap();
     let undecided = entries.iter().find(|row| !row.is_decided()).unwrap();
-    // These entries have no members, so verifying one fails.
+    // These rows have no members, so each of them fails verification.
     for number in 0..=u8::MAX {
         let row = WatchedConversationRow {
             conversation_id: ConversationId::from_bytes([number; 32]),

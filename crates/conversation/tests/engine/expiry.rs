@@ -93,7 +93,8 @@ fn an_envelope_takes_the_highest_epoch_of_its_messages() {
     for _ in 0..2 {
         assert!(world.post(0, &everyone, "missed"));
     }
-    // Member 3 reads both posts while its first signature is in flight, so its other messages share an envelope.
+    // Member 3 reads both posts while its first signature is in flight, so its remaining messages share an
+    // envelope.
     world.members[3].online = true;
     while world.deliver_one(3) {}
     assert!(world.transmit_one(3));
@@ -102,7 +103,7 @@ fn an_envelope_takes_the_highest_epoch_of_its_messages() {
     assert_eq!(epoch_of(bundle.envelopes.last().unwrap()), 3);
 }
 
-/// Sets up a group in which only `beginner` runs. It has sent a first post, and has used up its resends.
+/// Sets up a group in which only `beginner` is running. It has sent a first post and exhausted its resends.
 fn invited_in_vain(beginner: usize) -> (World, Membership) {
     let mut world = World::new(3);
     let everyone = world.everyone();
@@ -114,7 +115,7 @@ fn invited_in_vain(beginner: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// Member 0 can compute the group's secret, and member 2 cannot.
+/// Covers both kinds of inviter: member 0 can derive the group's secret, and member 2 cannot.
 #[test]
 fn an_endpoint_that_stays_open_repeats_expired_invitations_when_it_reconnects_or_posts() {
     for (beginner, reconnects) in [(0, true), (0, false), (2, true), (2, false)] {

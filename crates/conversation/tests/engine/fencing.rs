@@ -1,4 +1,5 @@
-//! Tests a fenced (recovering) conversation: how it handles answers, which traffic waits, and that recovery ends.
+//! Tests a fenced (recovering) conversation: how it handles catch-up responses, which traffic is held back,
+//! and that recovery terminates.
 
 use conclave_conversation::engine::timing::RESENDS_MAX;
 use conclave_conversation::engine::{ConversationStatus, Ignored, Input};
@@ -51,7 +52,8 @@ fn a_fence_stops_resends_without_spending_any_and_they_go_on_after_it() {
 // CONV-F10
 #[test]
 fn a_second_successor_for_an_answered_question_is_ignored_and_the_first_is_kept() {
-    // Two certified successors of one record take more than f faulty members: 1, 2 and 3 signed both.
+    // Certifying two successors of one record requires more faulty members than the protocol tolerates. Here
+    // members 1, 2 and 3 sign both.
     let (mut world, everyone) = behind_a_gap(4);
     let first = certified(&world, &everyone, &post(&world, &everyone, 1, "A"), &[1, 2, 3]);
     let second = certified(&world, &everyone, &post(&world, &everyone, 2, "B"), &[1, 2, 3]);
@@ -209,7 +211,7 @@ fn a_recovery_that_is_interrupted_at_its_end_still_gets_out() {
 // CONV-L06
 #[test]
 fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish() {
-    // The outcome of a transmission begins the run.
+    // First case: the outcome of a publish reveals the Router restart and triggers the recovery.
     let (mut world, everyone) = founded(3);
     let post = world.send(1, &everyone, "across the restart");
     world.router.restart(1);
@@ -222,7 +224,7 @@ fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish()
     assert!(world.members[1].sent[&post].is_ok());
     world.check(&everyone);
 
-    // A transmission is in flight during a whole recovery run; its outcome arrives afterwards.
+    // Second case: a publish stays in flight throughout a recovery, and its outcome arrives afterwards.
     let (mut world, everyone) = founded(3);
     let post = world.send(1, &everyone, "across the run");
     let out = world.members[1].transmits.pop_front().unwrap();

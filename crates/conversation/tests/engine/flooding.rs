@@ -1,4 +1,5 @@
-//! Tests floods from members: memory and storage stay small, and other members are still served.
+//! Tests message floods from a member: memory and storage stay bounded, and the other members are still
+//! served.
 
 use conclave_conversation::engine::Ignored;
 use conclave_conversation::engine::limits::{
@@ -14,7 +15,7 @@ use super::byhand::{answer, certified, post, proposal, signature, vote_for};
 use super::scenario::{body, founded, inject, inject_plaintext, packets, request, vote};
 use super::world::World;
 
-/// Counts a member's stored rows about open proposals and certified records.
+/// Counts the rows that a member stores for pending proposals and certified records.
 fn rows_of_the_protocol(world: &World, member: usize) -> usize {
     let tables = [
         Table::ProposalLocks,
@@ -120,7 +121,8 @@ mod thorough {
                 assert!(memory.envelopes <= ANSWERS_PENDING_PER_MEMBER_MAX + 2);
                 assert_eq!(world.members[member].fatal, None);
             }
-            // Allow one lock, its signatures and its copy for each certified record and for one open proposal.
+            // Allow one lock, its signatures and its copy for each certified record and for one open
+            // proposal.
             let records = world.chain(0, &everyone).len() + world.chain(0, &pair).len();
             assert!(rows_of_the_protocol(world, 0) <= 16 * (records + 1));
         };
@@ -132,7 +134,7 @@ mod thorough {
                 check(&world);
             }
         }
-        // Another conversation of the same agents is served meanwhile.
+        // Another conversation between some of the same agents still makes progress during the flood.
         let elsewhere = world.send(0, &pair, "elsewhere");
         world.settle();
         assert!(world.members[0].sent[&elsewhere].is_ok());

@@ -1,4 +1,4 @@
-//! Tests the deletion of a direct conversation, in both kinds of engine. Member 0 forgets member 1.
+//! Tests deleting a direct conversation, in both eager and lazy engines. Member 0 forgets member 1.
 
 use conclave_conversation::engine::{
     Accept, CacheInput, Choice, Context, Engine, Ignored, Input, OpenError, SendError, Standing, TimerId,
@@ -27,7 +27,8 @@ fn forget(world: &mut World, member: usize) {
     world.handle(0, Input::Forget(name, None));
 }
 
-/// The tables whose keys or rows name member 1, its user or its conversation.
+/// Returns the tables of member 0's store whose keys or rows mention member 1, its user or their direct
+/// conversation.
 fn traces(world: &World) -> Vec<Table> {
     let rows = world.members[0].store.snapshot();
     let card = &world.members[1].agent.card;
@@ -57,7 +58,8 @@ fn context(randomness: &mut SeededRandomness) -> Context<'_> {
     }
 }
 
-/// Verifies all rows and counters, which a lazy engine does not.
+/// Verifies all of member 0's `rows`, including the counters, by opening an eager engine on them. A lazy
+/// engine skips this full check.
 fn verify(world: &World, rows: &Snapshot) -> Result<(), OpenError> {
     Engine::open(
         world.members[0].local(),
@@ -76,7 +78,7 @@ fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_
         world.send_once(0, &pair, "key", "mine");
         world.settle();
         assert!(world.post(1, &pair, "not acknowledged"));
-        // Her post is announced and locked, and ours waits behind it in the outbox.
+        // Member 1's post is announced and locked, and member 0's post waits behind it in the outbox.
         world.send(1, &pair, "not certified");
         while world.transmit_one(1) || world.deliver_one(0) {}
         let waiting = world.send(0, &pair, "not sent");

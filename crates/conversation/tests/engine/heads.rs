@@ -124,7 +124,8 @@ fn a_flood_of_requests_gets_one_marker_and_one_answer_in_each_interval() {
         ask(&mut world, 0b0010);
         world.now_ms += HEAD_ANSWER_INTERVAL_MS / 10;
     }
-    // Each request has a nudge.
+    // Each request is published with a nudge (an empty envelope that wakes sleeping agents), so it counts
+    // twice.
     assert_eq!(world.router.log.len() - before, 2 * 20 + 2 * 2);
 }
 

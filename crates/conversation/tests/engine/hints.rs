@@ -1,4 +1,5 @@
-//! Tests envelopes with several messages, and what a member drops by a hint (decision 0055).
+//! Tests envelopes that carry several messages, and which messages a member drops unopened because of their
+//! hints (decision 0055).
 
 use conclave_conversation::binding::{Hint, HintedMessage};
 use conclave_conversation::engine::{Choice, Ignored};
@@ -11,10 +12,12 @@ use super::bundles::proposing;
 use super::byhand;
 use super::world::World;
 
-/// Why a member ignores an empty form, if it tries to open it.
+/// The reason for which a member ignores a message with an empty body after trying to open it. Seeing it
+/// proves that the message was not dropped because of its hint.
 const OPENED: Ignored = Ignored::Outer(OuterMessageError::Form);
 
-/// Publishes one envelope. Returns why member 1, which has read all else, ignores its messages.
+/// Publishes `messages` in one envelope, and returns member 1's reasons for ignoring them. Member 1 must
+/// already have read all earlier envelopes.
 fn show(world: &mut World, everyone: &Membership, messages: &[HintedMessage]) -> Vec<Ignored> {
     let envelope = wire::envelope(&world.keys(everyone), messages);
     world.router.append(envelope, None);
@@ -27,7 +30,7 @@ fn empty(hint: Hint) -> HintedMessage {
     HintedMessage::new(hint, Vec::new())
 }
 
-/// A plaintext that a member seals, as it travels.
+/// Seals `plaintext` as member `sender`, and returns the message in its wire form, with its hint.
 fn sealed(world: &mut World, everyone: &Membership, sender: usize, plaintext: &[u8]) -> HintedMessage {
     let message = world.outer(sender, everyone, plaintext);
     world.hinted(everyone, &message)
@@ -57,7 +60,7 @@ fn a_copy_is_dropped_unopened_once_its_record_is_staged_and_a_head_once_it_is_ce
     let record = byhand::record_of(&everyone, &action);
     let mut asked = 0;
     let mut drops = |world: &mut World| {
-        // Another envelope each time.
+        // Vary the payload so that each probe is a distinct envelope.
         asked += 1;
         let probes =
             [Hint::Copy(record), Hint::Head(record)].map(|hint| HintedMessage::new(hint, vec![asked]));
@@ -94,7 +97,8 @@ fn a_member_takes_a_needed_signature_from_an_honest_copy_whatever_a_liar_sent_un
     let lie = HintedMessage::new(Hint::Copy(record), Vec::new());
     let proposal = sealed(&mut world, &everyone, 3, &byhand::proposal(&action));
     assert_eq!(show(&mut world, &everyone, &[proposal, lie]), [OPENED]);
-    // Member 1 cannot stage without the author's signature, and the others have no quorum without its vote.
+    // Member 1 cannot stage the record without the author's signature, and the others have no quorum without
+    // member 1's vote.
     let signature = byhand::signature(&world, 3, action.hash());
     let hidden = world.outer_sealed_away(3, &everyone, &signature.encoded().to_canonical_bytes(), &[1]);
     world.inject(&everyone, hidden);

@@ -52,7 +52,7 @@ fn votes_for_what_cannot_be_resolved_neither_count_nor_stop_the_run() {
     world.settle();
     assert!(world.members[0].ignored.contains(&Ignored::NotGapFree));
     assert_eq!(rows::<ReanchorRow>(&world, 0), []);
-    // Nobody supplies the head that the vote names, so the others settle at their own head.
+    // Nobody supplies the unknown head that the vote refers to, so the others re-anchor at their own head.
     for member in [1, 2] {
         world.open(member);
         world.attach(member);
@@ -165,7 +165,8 @@ fn a_differently_signed_copy_of_a_kept_vote_is_ignored_and_the_run_goes_on() {
     inject_vote(&mut world, &everyone, 3, &honest);
     world.settle();
     let kept: Vec<EvidenceRow> = rows(&world, 0);
-    // The same vote under another version of the statement: another signature over the same subject.
+    // Sign the same vote with a different wire version, which produces a second valid signature for the same
+    // re-anchor.
     let again = world.members[3].agent.sign(ReanchorVoteStatement {
         sharness_version: SECOND_VERSION,
         kind: ReanchorVoteKind,
@@ -187,7 +188,7 @@ fn a_differently_signed_copy_of_a_kept_vote_is_ignored_and_the_run_goes_on() {
 fn a_head_that_moves_past_the_own_candidate_gets_no_second_one_and_takes_what_others_complete() {
     let (mut world, everyone) = settled();
     let candidates: Vec<ReanchorRow> = rows(&world, 0);
-    // A page that comes after the position was settled.
+    // A catch-up page arrives after member 0 has settled its position and voted.
     let action = post(&world, &everyone, 1, "certified elsewhere");
     let record = certified(&world, &everyone, &action, &[1, 2, 3]);
     follows(&mut world, &everyone, 3, record.to_value(), false);
@@ -278,7 +279,7 @@ fn a_completion_that_does_not_fit_yet_makes_its_head_be_asked_for_and_is_taken_w
 // CONV-J15
 #[test]
 fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
-    // The commit of a member's vote fails: the step and the engine are dropped, and nothing is sent.
+    // Committing another member's vote fails, so the step and the engine are dropped and nothing is sent.
     let (mut world, everyone) = settled();
     let honest = body(&world, 0, &everyone, router_instance(1));
     for voter in [1, 2] {
@@ -298,7 +299,8 @@ fn a_store_that_fails_is_a_local_failure_and_no_member_is_blamed_for_it() {
     nothing_follows(&mut world, &everyone, &[1, 2]);
     assert!(recovered(&world, &[0], &everyone));
 
-    // Another candidate is in the same scope, so the store rejects the local vote. That is a local failure.
+    // The store already holds a different candidate for the same anchor and Router instance, so it rejects
+    // the local vote. That counts as a local failure.
     let (mut world, everyone) = alone();
     let other = ReanchorBody {
         selected_record_hash: RecordHash::from_bytes([9; 32]),
@@ -338,7 +340,8 @@ fn after_a_vote_to_leave_an_anchor_nothing_is_staged_under_it_even_when_its_inst
     let (mut world, everyone) = settled();
     world.restart_router(0);
     world.settle();
-    // Member 0 has a candidate for another instance, so it waits for every member.
+    // Member 0 has a re-anchor candidate for another Router instance, so it waits for a response from every
+    // member.
     nothing_follows(&mut world, &everyone, &[1, 2, 3]);
     assert!(recovered(&world, &[0], &everyone));
     assert_eq!(
@@ -370,7 +373,8 @@ fn after_a_vote_to_leave_an_anchor_nothing_is_staged_under_it_even_when_its_inst
     assert_eq!(world.chain(0, &everyone).len(), 2);
 }
 
-// Two re-anchors of one anchor can both be complete, for two instances. The histories do not differ.
+// Two re-anchors from the same anchor can both complete if they are for different Router instances. The
+// members' histories still agree.
 #[test]
 fn whoever_adopted_a_reanchor_that_nobody_else_saw_keeps_the_common_history_and_says_that_it_waits() {
     let (mut world, everyone) = settled();

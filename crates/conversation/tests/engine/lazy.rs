@@ -1,4 +1,4 @@
-//! Tests an engine that loads its conversations on demand. Member 0 is that agent.
+//! Tests the lazy engine, which loads its conversations on demand. Member 0 runs it.
 
 use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, PARTIES_TO_FILL_CACHE};
 use conclave_conversation::engine::timing::{DAY_MS, QUIET_MS, STABLE_AFTER_MS, TICK_MS};
@@ -25,7 +25,8 @@ pub(crate) fn tell(world: &mut World, input: CacheInput) {
     world.handle(0, Input::Cache(input));
 }
 
-/// Lets time pass as a host does, which subscribes to every loaded topic.
+/// Advances the clock by `duration_ms`, one cache tick at a time. Like a real host, reports every loaded
+/// topic as subscribed before each tick.
 pub(crate) fn run(world: &mut World, duration_ms: u64) {
     for _ in 0..duration_ms.div_ceil(TICK_MS) {
         world.settle();
@@ -50,7 +51,8 @@ fn acknowledge_all(world: &mut World) {
     }
 }
 
-/// Finishes the work, and closes. Returns when the agent is due.
+/// Lets member 0 finish its work, then unloads and closes it. Returns the time at which it is next due to
+/// wake, if any.
 pub(crate) fn sleep(world: &mut World) -> Option<u64> {
     world.settle();
     acknowledge_all(world);
@@ -69,7 +71,7 @@ fn summary(world: &World, membership: &Membership) -> SummaryRow {
     world.members[0].store.snapshot().row(&key).unwrap().unwrap()
 }
 
-/// A webhook for a conversation's topic.
+/// Simulates a webhook that notifies member 0 of a new envelope on the conversation's topic.
 pub(crate) fn webhook(world: &mut World, membership: &Membership) {
     let topic = summary(world, membership).topic.unwrap();
     let position = 0;
@@ -83,7 +85,8 @@ fn loads(world: &World) -> usize {
         .count()
 }
 
-/// An agent that has written to each of `peers` other members, and sleeps.
+/// Sets up a lazy member 0 that has posted to each of `peers` other members and is now asleep. Also returns
+/// those direct conversations.
 pub(crate) fn acquainted(peers: usize) -> (World, Vec<Membership>) {
     let mut world = lazy(World::new(peers + 1));
     let directs: Vec<_> = (1..=peers).map(|peer| world.membership(&[0, peer])).collect();
@@ -277,7 +280,8 @@ fn a_conversation_whose_loads_end_in_resets_is_quarantined() {
     assert_eq!(loads(&world), 0);
 }
 
-/// The groups of members 0 and 1 with one or more of the next four, and then of the next five.
+/// Returns `count` distinct groups, each with members 0 and 1 and at least one other. The first 15 draw on
+/// members 2 to 5, and later ones also include member 6.
 fn groups(world: &World, count: usize) -> Vec<Membership> {
     let others = |bits: usize| (0..5).filter(move |bit| bits >> bit & 1 == 1).map(|bit| bit + 2);
     let group = |bits| world.membership(&[0, 1].into_iter().chain(others(bits)).collect::<Vec<_>>());
@@ -381,7 +385,7 @@ fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
     wake(&mut world);
     world.send(0, &directs[0], "waits for the recovery");
     run(&mut world, TICK_MS);
-    // The first of these loads asks to catch up.
+    // The first of these two loads sends a catch-up request.
     for _ in 0..2 {
         world.now_ms = world.unload_all(0).expect("the quiet time ends");
         wake(&mut world);

@@ -1,4 +1,5 @@
-//! Tests that other agents' content takes bounded memory in an engine that loads its conversations on demand. Member 0 is that agent.
+//! Tests that other agents' content takes up bounded memory in a lazy engine, which loads its conversations
+//! on demand. Member 0 runs it.
 
 use conclave_conversation::engine::limits::PARTIES_TO_FILL_CACHE;
 use conclave_conversation::engine::timing::{QUIET_MS, TICK_MS};
@@ -16,7 +17,7 @@ fn a_delivery_leaves_its_message_in_the_store_where_it_can_be_read_without_a_loa
     world.send(1, &directs[0], "waiting");
     webhook(&mut world, &directs[0]);
     run(&mut world, TICK_MS);
-    // The load after a reset delivers it again.
+    // After a crash, loading the conversation delivers the message again.
     world.crash(0);
     wake(&mut world);
     world.unload_all(0);
@@ -30,7 +31,8 @@ fn a_delivery_leaves_its_message_in_the_store_where_it_can_be_read_without_a_loa
 mod thorough {
     use super::*;
 
-    /// The most flooders whose notices fit, the one that may pass the limit, and two more.
+    /// The number of flooding agents: as many as can have their post notices in the cache at once, plus the
+    /// one that may exceed the limit, plus two.
     const FLOODERS: usize = PARTIES_TO_FILL_CACHE + 3;
     const NOTICES: usize = 32;
 
@@ -50,7 +52,8 @@ mod thorough {
         }
         let loaded = |world: &World| floods.iter().filter(|flood| is_loaded(world, flood)).count();
 
-        // On demand: the notices arrive after the load, and the light conversation comes last.
+        // Load on demand: the post notices arrive after the load, and the conversation with only one post is
+        // loaded last.
         wake(&mut world);
         for direct in &directs {
             tell(&mut world, CacheInput::Load(*direct.conversation_id()));
@@ -62,7 +65,7 @@ mod thorough {
         assert_eq!((loaded(&world), is_loaded(&world, light)), (FLOODERS - 2, true));
         sleep(&mut world);
 
-        // On schedule: the notices are in the store.
+        // Load on schedule: this time the post notices are already in the store.
         wake(&mut world);
         run(&mut world, 2 * QUIET_MS);
         world.members[0].cache_events.clear();

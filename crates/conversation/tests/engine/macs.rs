@@ -1,4 +1,5 @@
-//! Tests that a start which relies on MACs opens exactly the stores that the full check opens (decision 0085).
+//! Tests that a startup that relies on MACs accepts exactly the same stores as a full verification (decision
+//! 0085).
 
 use conclave_conversation::engine::limits::RETAINED_ACTIONS_MAX;
 use conclave_conversation::engine::{Context, Engine, Local, OpenError, Step};
@@ -15,7 +16,7 @@ use super::world::World;
 
 const RETAINED: u64 = RETAINED_ACTIONS_MAX as u64;
 
-/// Member 0 posts to all, and each post is certified before the next.
+/// Makes member 0 send `posts` posts to everyone, each certified before the next is sent.
 fn post(world: &mut World, posts: u64) {
     for _ in 0..posts {
         world.send(0, &world.everyone(), "text");
@@ -23,8 +24,8 @@ fn post(world: &mut World, posts: u64) {
     }
 }
 
-/// A store with a direct conversation and six posts among four, and the second of those, which is covered. Also returns its
-/// author's index.
+/// Builds a store with a direct conversation and a four-member conversation of six posts. Also returns the
+/// second post's record, which the MAC covers, and its author's index in the membership.
 fn long_store() -> (Local, Snapshot, CertifiedRecordRow, usize) {
     let mut world = World::new(4);
     let everyone = world.everyone();
@@ -58,7 +59,7 @@ fn start(local: &Local, rows: &Snapshot) -> Result<Step, OpenError> {
     Engine::open(local.clone(), rows, context).map(|(_, step)| step)
 }
 
-/// Opens a store with its MACs and with the full check, which must agree.
+/// Opens a store twice, relying on its MACs and with full verification, and asserts that the results agree.
 pub(crate) fn open_both_ways(local: &Local, rows: &Snapshot) -> Result<(), OpenError> {
     let opened = start(local, rows).map(drop);
     assert_eq!(start(&verifying_all(local), rows).map(drop), opened);
@@ -69,7 +70,7 @@ fn opens(local: &Local, rows: &Snapshot) -> bool {
     open_both_ways(local, rows).is_ok()
 }
 
-/// Returns how many signatures a start verifies, and the MACs that it stores.
+/// Opens a store, and returns the number of signatures verified and the MACs that the startup stores.
 fn cost(local: &Local, rows: &Snapshot) -> (u64, Vec<ChainMac>) {
     let before = verifications();
     let transitions = start(local, rows).unwrap().transitions.into_iter();
@@ -185,7 +186,7 @@ fn a_start_verifies_as_many_signatures_after_twenty_posts_as_after_five() {
 fn the_full_check_verifies_the_covered_records_too() {
     let (local, rows, ..) = long_store();
     let (covered, _) = cost(&local, &rows);
-    // Two records, each with four signatures and four votes.
+    // The MAC covers two records, each with four signatures and four votes.
     assert_eq!(cost(&verifying_all(&local), &rows), (covered + 2 * 8, Vec::new()));
 }
 

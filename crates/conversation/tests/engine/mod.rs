@@ -1,4 +1,5 @@
-//! Tests the engine through its public API, with several engines, in-memory stores and a fake Router. Start at `world`.
+//! Tests the engine through its public API, with several engines, in-memory stores and a fake Router. Start
+//! at `world`.
 
 mod admitting;
 mod answer_budgets;

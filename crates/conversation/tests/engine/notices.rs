@@ -1,4 +1,5 @@
-//! Tests that posts are readable before they are certified, and that a notice changes nothing else (decision 0060).
+//! Tests that post notices make posts readable before they are certified, and have no other effect (decision
+//! 0060).
 
 use conclave_conversation::binding::{PushKey, Wakes};
 use conclave_conversation::engine::limits::{QUEUED_NOTICES_MAX, UNFINISHED_SENDS_MAX};
@@ -26,7 +27,7 @@ pub(super) fn text(post: &PostIntent) -> String {
     }
 }
 
-/// The texts of the posts that a member shows as not certified.
+/// Returns the texts of the posts that a member shows as not yet certified.
 fn open_texts(world: &World, member: usize, membership: &Membership) -> Vec<String> {
     let posts = world.engine(member).open_posts(membership.conversation_id());
     posts.map(|post| text(post.intent)).collect()
@@ -40,7 +41,8 @@ pub(super) fn certified_texts(world: &World, member: usize, membership: &Members
         .collect()
 }
 
-/// One member comes while all others are away, reads, and then writes. It stays open, so that the test can look at it.
+/// Brings `member` online while all the others are offline, lets it catch up, and posts `texts`. The member
+/// stays open so that the test can inspect it.
 fn visit(world: &mut World, member: usize, membership: &Membership, texts: &[&str]) {
     for other in 0..world.members.len() {
         world.crash(other);
@@ -74,13 +76,14 @@ pub(super) fn post(world: &World, membership: &Membership, author: usize, id: u1
     }
 }
 
-/// Publishes a notice that `sender` signed, without its engine.
+/// Publishes a post notice signed by `sender`, bypassing its engine.
 pub(super) fn announce(world: &mut World, membership: &Membership, sender: usize, post: &PostIntent) {
     let plaintext = Plaintext::Notice(Box::new(post.clone()));
     inject_plaintext(world, membership, sender, &plaintext.encode());
 }
 
-/// Opens a member that skips what is on the topics now, as a liar that hides its own lies from its engine would.
+/// Restarts a member and skips everything already on its topics, as a dishonest member would to hide its
+/// forged messages from its own engine.
 fn return_unaware(world: &mut World, member: usize) {
     world.restart(member);
     let last = world.router.log.len() as u64;
@@ -329,7 +332,7 @@ fn open_notices_are_made_again_after_a_new_router_instance_or_a_gap() {
             world.lose_unread(0, &everyone);
         } else {
             world.restart_router(1);
-            // The store alone must say that the notices are due.
+            // Restart member 0 too, so that only its store can tell it that the post notices must be resent.
             world.restart(0);
         }
         for other in 1..4 {

@@ -19,7 +19,7 @@ fn is_busy(world: &World, member: usize) -> bool {
     world.engine(member).activity().any(|activity| activity.is_busy)
 }
 
-/// Member 0 has posted and signed. Then all have left.
+/// Sets up a conversation in which member 0 has sent and signed a new post, and every member is now offline.
 fn left_behind(members: usize, sleeps: bool) -> (World, Membership) {
     let (mut world, everyone) = founded(members);
     for member in 0..members {
@@ -33,7 +33,8 @@ fn left_behind(members: usize, sleeps: bool) -> (World, Membership) {
     (world, everyone)
 }
 
-/// Opens a member after some time, lets it do all that it can, and closes it. Returns the number of its nudges.
+/// Advances the clock by `away_ms`, opens `member`, lets it run until it is idle, and closes it. Returns the
+/// number of nudges (empty envelopes that wake sleeping agents) that it sent.
 fn wake_after(world: &mut World, member: usize, away_ms: u64) -> usize {
     let before = nudges(world);
     world.now_ms += away_ms;
@@ -56,7 +57,7 @@ fn a_signature_gets_a_nudge_unless_the_notice_is_recent() {
 #[test]
 fn a_nudge_follows_a_signature_that_counted_on_a_recent_notice_and_was_stored_late() {
     for (delay_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
-        // Member 2 stays away, so no vote follows that could bring a nudge.
+        // Member 2 stays offline, so there is no quorum and no later vote that could come with a nudge.
         let (mut world, _) = left_behind(3, true);
         world.restart(1);
         while world.deliver_one(1) {}
@@ -76,7 +77,8 @@ fn a_program_that_only_repeats_itself_wakes_nobody_and_a_person_does() {
         for member in [0, 1] {
             let before = world.router.log.len();
             assert_eq!(wake_after(&mut world, member, 60_000), expected);
-            // Member 1's signature is news to member 0, and member 0's copies are none to member 1.
+            // Member 1's signature is new to member 0, but member 0's repeated messages tell member 1 nothing
+            // new.
             assert_eq!(world.router.log.len() > before, !sleeps || member == 0);
         }
     }
@@ -169,7 +171,8 @@ fn a_post_is_being_signed_from_its_proposal_until_the_router_has_the_signature()
     world.settle();
     assert_eq!(world.engine(0).signing_post(id), None);
 
-    // A restart sends the signature again, but the Router has it already.
+    // A restart resends the signature, but the post no longer counts as being signed because the Router
+    // already has it.
     world.restart(0);
     assert_eq!(world.engine(0).signing_post(id), None);
 }

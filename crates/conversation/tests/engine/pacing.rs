@@ -1,4 +1,4 @@
-//! Tests the strangers' share of member 0's time.
+//! Tests the limits on how much of member 0's processing time strangers can use.
 
 use conclave_conversation::binding::Publication;
 use conclave_conversation::engine::limits::{
@@ -27,8 +27,8 @@ fn flood(world: &mut World, envelope: &Publication, count: usize) {
     }
 }
 
-/// A stranger writes into its own conversation, within its budget of downloads. An empty envelope counts as 1 ms of work
-/// and a long one as 10 ms. 100 long ones stay unread.
+/// Makes a stranger flood its conversation with member 0, while staying within its download budget. An empty
+/// envelope counts as 1 ms of work and a long one as 10 ms, which leaves 100 long envelopes unread.
 fn flood_a_conversation(world: &mut World) {
     let membership = invite(world, &[50]);
     let topic = world.keys(&membership).topic().as_bytes().to_vec();
@@ -39,7 +39,7 @@ fn flood_a_conversation(world: &mut World) {
     }
 }
 
-/// Lets time pass, and returns how many envelopes member 0 ignored meanwhile.
+/// Advances the clock by `duration_ms`, and returns how many envelopes member 0 ignored in that time.
 fn pass(world: &mut World, duration_ms: u64) -> usize {
     let before = world.members[0].ignored.len();
     world.pass(duration_ms);
@@ -53,7 +53,7 @@ fn twenty_invitations_are_opened_each_second_and_none_is_lost() {
     flood(&mut world, &junk, 5 * PER_SECOND);
     assert_eq!(world.members[0].ignored.len(), PER_SECOND);
     assert_eq!(pass(&mut world, 2_000), 2 * PER_SECOND);
-    // A clock that jumps back delays nothing.
+    // A backward jump of the clock does not delay the backlog.
     world.now_ms -= 500_000;
     world.handle(0, Input::Timer(TimerId::Backlog));
     assert_eq!(pass(&mut world, 1_000), PER_SECOND);
@@ -111,7 +111,8 @@ fn strangers_cannot_use_up_the_invitations_that_a_deployment_allows_the_owner() 
         .filter(|agent| Agent::new(*agent).id() > world.members[0].id())
         .collect();
     higher.sort_by_cached_key(|agent| std::cmp::Reverse(Agent::new(*agent).id()));
-    // Member 0 is one of the first two of each group, and owes the secret to 10 members.
+    // Member 0 has one of the two lowest ids in each group, so it must send the conversation's secret to 10
+    // members.
     for agents in higher.windows(11).take(20) {
         invite(&mut world, agents);
     }
@@ -145,7 +146,7 @@ fn older_conversations_of_strangers_send_nothing_until_a_member_writes() {
     for stranger in 0..STRANGERS_WOKEN_MAX + 2 {
         begin(&mut world, &[50 + stranger]);
     }
-    // Member 0's signatures wait this long for those of the strangers.
+    // Member 0 holds back its signatures for this long while it waits for the strangers' signatures.
     pass(&mut world, GATHER_MS);
     world.set_policy(0, |policy| policy.is_paced = true);
     assert_eq!(world.members[0].transmits.len(), STRANGERS_WOKEN_MAX);

@@ -8,7 +8,7 @@ use conclave_conversation::values::{DurabilityVoteKind, DurabilityVoteStatement}
 use super::scenario::{inject_plaintext, rows};
 use super::world::World;
 
-/// The number of rows, and their bytes without the keys.
+/// Returns the number of rows and their total size in bytes, excluding keys.
 fn size(rows: &Snapshot) -> (usize, usize) {
     let all = Table::ALL
         .map(|table| rows.read(&Read::Prefix(table, Key::default())))
@@ -29,7 +29,7 @@ fn a_post_of_100_bytes_leaves_one_row_of_at_most_310_bytes_and_130_for_each_memb
         post();
         for ((rows_before, bytes_before), (rows, bytes)) in post().into_iter().zip(post()) {
             assert_eq!(rows - rows_before, 1);
-            // The counters and the cursor can get another digit.
+            // The bound allows for the counters and the cursor growing by a digit.
             assert!(
                 bytes - bytes_before <= 310 + 130 * members,
                 "{}",

@@ -1,4 +1,5 @@
-//! Tests the pages that stand for old records when member 0 loads one conversation, and the scrub that verifies them.
+//! Tests the record pages that stand in for old records when member 0 loads a conversation, and the scrub (a
+//! periodic integrity check) that verifies them.
 
 use std::sync::LazyLock;
 
@@ -16,11 +17,12 @@ use conclave_crypto::randomness::SeededRandomness;
 use super::scenario::inject_plaintext;
 use super::world::World;
 
-/// Two pages, and the records that stay whole.
+/// Enough records to fill two pages, plus the most recent records, which are not paged.
 pub(crate) const RECORDS: u64 = 2 * PAGE_RECORDS + 4;
 
-/// Both members' stores after many posts without an eviction. Member 0 wrote each record under its ordinal as key, except
-/// for two. It has acknowledged the one on the first page, and not the one on the second.
+/// Both members' stores after `RECORDS` posts with no eviction. Member 0 sent each post with its ordinal as
+/// the send key, except for one post per page, which member 1 sent. Member 0 has acknowledged member 1's post
+/// on the first page, but not the one on the second.
 static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
     let mut world = World::new(2);
     world.members[0].is_lazy = true;
@@ -40,13 +42,14 @@ static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
     [0, 1].map(|member| world.members[member].store.snapshot())
 });
 
-/// Opens both members on those stores, after `change` has changed member 0's. It has loaded nothing yet.
+/// Opens both members on copies of `STORES`, after applying `change` to member 0's store. Member 0 has not
+/// loaded any conversation yet.
 pub(crate) fn reopened(change: impl FnOnce(&mut Snapshot, &Key)) -> (World, Membership) {
     let mut world = World::new(2);
     let pair = world.everyone();
     let mut stores = STORES.clone();
     change(&mut stores[0], &Key::of(pair.conversation_id()));
-    // The new Router log begins at its start again.
+    // The new world's Router log is empty, so remove the stored cursors.
     for (member, mut rows) in stores.into_iter().enumerate() {
         for key in rows.keys(Table::TransportCursors).cloned().collect::<Vec<_>>() {
             rows.remove(Table::TransportCursors, &key);
@@ -74,7 +77,7 @@ fn damage_record(rows: &mut Snapshot, conversation: &Key) {
     );
 }
 
-/// Hides member 0's post at ordinal 9.
+/// Corrupts the first record page by replacing the id of member 0's post at ordinal 9.
 fn damage_page(rows: &mut Snapshot, conversation: &Key) {
     edit(
         rows,
@@ -109,7 +112,8 @@ fn start_whole(world: &World) -> Result<Engine, OpenError> {
     .map(|(engine, _)| engine)
 }
 
-/// Scrubs member 0's store. Returns the number of steps, and the tables of the rows that were reported.
+/// Runs a full scrub (integrity check) of member 0's store. Returns the number of steps it took, and the
+/// tables of the rows that it reported as damaged.
 fn scrub(world: &mut World) -> (usize, Vec<Table>) {
     let mut steps = 0;
     let mut cursor = None::<ScrubCursor>;

@@ -13,7 +13,8 @@ use conclave_crypto::randomness::SeededRandomness;
 use super::world::World;
 use super::{byhand, scenario};
 
-/// A conversation of four with one post by member 1, and a second post with the same id that members 1 to 3 certified.
+/// A four-member conversation with one post by member 1, and a second post that reuses its id and that
+/// members 1 to 3 have certified.
 struct Conflict {
     world: World,
     everyone: Membership,
@@ -50,7 +51,7 @@ impl Conflict {
         assert_eq!(scenario::rows::<StagedRecordRow>(&self.world, 0).len(), 1);
     }
 
-    /// The store of member 0 with the second post locked.
+    /// Returns a copy of member 0's store in which the conflicting post is locked.
     fn locked_store(&self) -> Snapshot {
         let mut rows = self.world.members[0].store.snapshot();
         let previous = *self.action.previous_record_hash().unwrap();
@@ -65,7 +66,7 @@ impl Conflict {
         rows
     }
 
-    /// The store of member 0 with the second post in its certified chain.
+    /// Returns a copy of member 0's store in which the conflicting post is part of the certified chain.
     fn certified_store(&self) -> Snapshot {
         let mut rows = self.world.members[0].store.snapshot();
         let row = CertifiedRecordRow {

@@ -1,5 +1,5 @@
-//! Tests that a member that is far behind is shown the newest posts first, and that this changes nothing else (decision
-//! 0032).
+//! Tests that a member that is far behind gets a preview of the newest posts first, and that the preview has
+//! no other effect (decision 0032).
 
 use std::ops::Range;
 
@@ -17,7 +17,7 @@ use super::world::World;
 const AWAY: usize = 1;
 const MISSED: usize = PREVIEW_OPENED_MAX + 4;
 
-/// A conversation with one post. Member 1 has accepted it, and has left.
+/// Sets up a conversation with one post. Member 1 has accepted the conversation and gone offline.
 fn left(members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
@@ -32,7 +32,7 @@ fn texts(numbers: Range<usize>) -> Vec<String> {
     numbers.map(|number| format!("post {number}")).collect()
 }
 
-/// Member 0 writes each post after the others have done what they can for the one before.
+/// Makes member 0 send `posts` posts while member 1 is offline, letting the world settle after each.
 fn miss(world: &mut World, everyone: &Membership, posts: usize) {
     for text in texts(0..posts) {
         world.send(0, everyone, &text);
@@ -40,7 +40,7 @@ fn miss(world: &mut World, everyone: &Membership, posts: usize) {
     }
 }
 
-/// The last unread envelopes of the conversation.
+/// Returns an input with the last `envelopes` envelopes of the conversation that member 1 has not read.
 fn newest(world: &World, envelopes: usize) -> Input {
     let feed = Feed::Conversation(*world.everyone().conversation_id());
     let mut unread = world.unread(AWAY).0;
@@ -48,7 +48,7 @@ fn newest(world: &World, envelopes: usize) -> Input {
     Input::Newest(unread.split_off(unread.len().saturating_sub(envelopes)))
 }
 
-/// Lets member 1 return, and gives it the end of the topic before any envelope.
+/// Restarts member 1, and shows it the newest envelopes of the topic before any are delivered in order.
 fn come_back(world: &mut World) {
     world.restart(AWAY);
     world.handle(AWAY, newest(world, usize::MAX));

@@ -11,16 +11,16 @@ use super::scenario::{body, founded, inject};
 use super::strangers::begin;
 use super::world::World;
 
-/// Room for a few short posts of a stranger.
+/// A quota, in bytes, that fits a few short posts from a stranger.
 const SMALL: u64 = 40_000;
 
-/// The same for a known agent.
+/// A quota, in bytes, that fits a few short posts from a known agent.
 const SMALL_KNOWN: u64 = 2_500;
 
-/// The same for a known agent that also begins a group of three.
+/// A quota, in bytes, that fits a few short posts from a known agent that also starts a group of three.
 const SMALL_WITH_GROUP: u64 = 13_000;
 
-/// Posts until a post waits, and returns how many were certified.
+/// Posts as `author` until a quota blocks a post, and returns how many posts were certified.
 fn fill(world: &mut World, author: usize, membership: &Membership) -> usize {
     (0..20)
         .find(|_| !world.post(author, membership, "more"))
@@ -50,7 +50,8 @@ fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
         }]
     );
     assert!(world.post(2, &world.membership(&[0, 2]), "a quota of my own"));
-    // Only the owner's word renews a quota: an agent that answers by itself must not.
+    // Only an explicit `Accept` from the user renews a quota. A reply must not, because an agent may reply
+    // automatically.
     world.restart(0);
     know(&mut world, 1);
     assert!(!world.post(0, &pair, "an answer"));
@@ -271,13 +272,13 @@ fn a_quorum_of_strangers_cannot_fill_the_store_with_reanchors() {
     assert_eq!(world.members[0].store.snapshot().keys(Table::Anchors).count(), 3);
 }
 
-/// The bytes of all rows, without their keys.
+/// Returns the total size of all rows in bytes, excluding keys.
 fn bytes_of(rows: &Snapshot) -> u64 {
     let tables = Table::ALL.map(|table| rows.read(&Read::Prefix(table, Key::default())));
     tables.iter().flatten().map(|(_, row)| row.len() as u64).sum()
 }
 
-/// The bytes that count against a known member's quota.
+/// Returns the bytes that member 0 has charged to the quota of `member`, which must be a known agent.
 fn used_bytes(world: &World, member: usize) -> u64 {
     let id = world.members[member].id();
     let mut contacts = world.engine(0).contacts();
@@ -312,7 +313,7 @@ fn a_known_agents_post_counts_as_much_as_the_store_keeps() {
         assert_eq!(world.chain(0, &everyone).len(), 5);
         let after = sizes(&world);
         let [counted, stored] = [0, 1].map(|index| (after[index] - before[index]) / 4);
-        // The rest is for the row's key.
+        // The margin of 150 bytes allows for the row's key.
         assert!(
             (stored..stored + 150).contains(&counted),
             "{members} members: {counted} for {stored}"

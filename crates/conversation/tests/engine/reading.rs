@@ -34,7 +34,7 @@ fn lived_in(members: usize, posts: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// Performs a plan's reads on member 0's store.
+/// Performs the `reads` of a history plan on member 0's store.
 fn rows_of(world: &World, reads: &[conclave_conversation::store::Read]) -> Snapshot {
     world.members[0].store.read(reads)
 }
@@ -116,7 +116,7 @@ fn a_snapshot_is_not_moved_by_what_is_certified_after_it() {
     let items = all(&mut world, &everyone, first, 1);
     assert_eq!(hashes(&items), before);
     assert_eq!(items.len(), before.len() + 1, "one re-anchor was complete then");
-    // A snapshot outlives the engine: it is a place in a chain that only grows.
+    // A snapshot stays valid across a restart, because it is only a position in an append-only chain.
     let first = page(&mut world, &everyone, None, BEGINNING, 1).unwrap();
     world.restart(0);
     let items = all(&mut world, &everyone, first, 2);
@@ -209,7 +209,7 @@ fn a_page_reads_its_own_rows_alone() {
     assert_eq!(reads(&world, HistoryStart::AfterRecords(3), 2), 2 + 2 * 2);
 }
 
-/// A copy of a store in which a row was changed, or removed.
+/// Returns a copy of `rows` in which the first row that matches `pick` has been changed or removed.
 fn changed<R: Row>(
     rows: &Snapshot,
     pick: impl Fn(&R) -> bool,

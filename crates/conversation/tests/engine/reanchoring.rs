@@ -154,7 +154,8 @@ fn a_member_that_was_down_adopts_what_the_others_completed_and_catches_up_from_i
 #[test]
 fn an_earlier_instances_candidate_makes_everyone_be_waited_for() {
     let (mut world, everyone) = founded(4);
-    // Three of four vote to re-anchor to instance 1. That instance is replaced before the re-anchor completes.
+    // Three of four vote to re-anchor to instance 1. That instance is replaced before the re-anchor
+    // completes.
     world.crash(3);
     world.restart_router(1);
     while rows::<ReanchorRow>(&world, 0).is_empty() {
@@ -167,7 +168,7 @@ fn an_earlier_instances_candidate_makes_everyone_be_waited_for() {
     world.restart_router(2);
     while world.transmit_one(0) {}
     world.settle();
-    // Member 3 is silent: the others wait for it while their retries last.
+    // Member 3 is offline, so the others wait for it until their retries run out.
     assert!(!recovered(&world, &[0], &everyone));
     world.run_out();
     assert!(recovered(&world, &[0, 1, 2], &everyone));

@@ -1,4 +1,5 @@
-//! Opens the recorded store of the baseline layout. A change that breaks it needs a migration.
+//! Opens a store that was recorded with the baseline layout. Any change that breaks these tests needs a
+//! migration.
 
 use conclave_conversation::engine::{Context, Engine, Local, OpenError, Startup, admit_outbox, history};
 use conclave_conversation::store::migration::Layouts;
@@ -11,10 +12,12 @@ use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base64url};
 use serde_json::Value;
 
-/// `[key, row]` for every row of every table. A certified record is in base64url.
+/// The recorded store as JSON, with a `[key, row]` pair for every row of every table. Certified records are
+/// base64url-encoded.
 const STORE: &str = include_str!("../../../../tests/fixtures/store_v9.json");
 
-/// The engine's rows, and the shell's own values by name.
+/// Parses the recorded store into the engine's rows and the name-value pairs that the shell (the I/O layer
+/// around the engine) stores for itself.
 fn recorded() -> (Snapshot, Vec<(String, String)>) {
     let recorded: Value = serde_json::from_str(STORE).unwrap();
     let mut rows = Snapshot::new();
@@ -42,7 +45,7 @@ fn part(value: &Value) -> KeyPart {
     }
 }
 
-/// The agent of that store.
+/// Returns the local agent that the recorded store belongs to.
 fn alice() -> Local {
     let (_, own) = recorded();
     let value = |name: &str| &own.iter().find(|(key, _)| key == name).unwrap().1;
@@ -163,7 +166,7 @@ fn a_verification_goes_a_record_at_a_time_and_says_how_far_it_is() {
     for (row, done) in records.iter().zip(1..) {
         assert_eq!(verify(&mut startup, row), Ok((done, 4)));
     }
-    // The third record is corrupt: the two before it verify, and the row is named.
+    // Corrupt the third record: the first two still verify, and the error identifies the row.
     records[2].packed.votes.pop();
     let mut startup = Startup::begin(alice(), &rows).unwrap();
     let refused = records.iter().find_map(|row| verify(&mut startup, row).err());

@@ -21,7 +21,8 @@ fn a_member_behind_a_gap_catches_up_record_by_record_and_gets_every_delivery_onc
         world.members[3].texts(),
         ["post 0", "post 1", "post 2", "post 3", "post 4"]
     );
-    // The last request was for the history's end, and two of the three others answered it.
+    // The last request asked what follows the end of the history, and two of the three other members
+    // responded.
     let asked = packets(&world, &everyone, 3, "request");
     let Some(DirectPacket::CatchUpRequest(last)) = asked.last() else {
         panic!("a request")
@@ -51,7 +52,7 @@ fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
     }
     world.lose_unread(3, &everyone);
     world.settle();
-    // One member supplied all items. Its repeated page answers a request that is no longer pending.
+    // One member supplied all the items. Its replayed page responds to a request that is no longer pending.
     let page = pages(&world, &everyone, 0).remove(0);
     inject(&mut world, &everyone, 0, page);
     let incomplete = packets(&world, &everyone, 0, "incomplete").pop().unwrap();
@@ -90,12 +91,13 @@ fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_i
     world.attach(3);
     world.run_out();
     assert_eq!(world.count(&everyone, "request"), 2 * (1 + retries));
-    // So does a local post, which itself waits.
+    // A local post also restarts the retries, and is itself held back.
     let post = world.send(3, &everyone, "waits");
     world.run_out();
     assert_eq!(world.count(&everyone, "request"), 3 * (1 + retries));
     assert_eq!(world.count(&everyone, "proposal"), 1);
-    // So does a member's message. The first answer survives the retries, and the second settles the position.
+    // A message from another member also restarts the retries. The first response still counts after a retry,
+    // and the second settles the position.
     world.open(0);
     world.attach(0);
     let asked = request(&world, &everyone, 0, true);
@@ -151,9 +153,10 @@ fn an_answer_of_another_sender_or_with_another_hint_is_rejected() {
     }
     let page = pages(&world, &everyone, 0).pop().expect("an answer");
     world.crash(0);
-    // The page itself is lost.
+    // Drop the original page from the Router's log.
     world.router.log.truncate(before);
-    // Two invalid pages: one relayed by another member, and one whose hint differs from the attestation.
+    // Send two invalid pages: one relayed by another member, and one whose `has_more` hint contradicts its
+    // attestation.
     inject(&mut world, &everyone, 1, page.clone());
     let mut hinted = page.clone();
     hinted.has_more = !hinted.has_more;
@@ -261,7 +264,8 @@ fn a_certified_record_that_shows_a_gap_begins_a_run() {
     assert!(world.members[3].fatal.is_none());
 }
 
-/// Nothing else reveals that posts have expired. The record has an envelope of its own if it is long.
+/// Checks that the record that revealed a gap is read again after a crash, because nothing else shows that
+/// posts have expired. A long record travels in its own envelope.
 #[test]
 fn the_record_that_begins_a_run_is_read_again_after_a_crash() {
     let (mut world, everyone) = behind(4, 3);
@@ -281,7 +285,8 @@ fn the_record_that_begins_a_run_is_read_again_after_a_crash() {
     assert_eq!(world.chain(3, &everyone), world.chain(0, &everyone));
 }
 
-// A crash within a run finds the gap again: the cursor is not durable before the run ends.
+// After a crash during recovery the member finds the gap again, because the cursor is not persisted until
+// recovery ends.
 #[test]
 fn a_fenced_cursor_is_durable_only_with_the_end_of_the_run() {
     let (mut world, everyone) = behind(4, 3);

@@ -1,5 +1,5 @@
-//! Runs posts, crashes, feed gaps and Router restarts in random order. Once the faults stop, all members must have the
-//! same history with every post in it.
+//! Runs posts, crashes, feed gaps and Router restarts in random order. Once the faults stop, all members must
+//! have the same history with every post in it.
 
 use conclave_conversation::engine::{Context, ConversationStatus, Engine};
 use conclave_conversation::membership::Membership;
@@ -9,7 +9,7 @@ use conclave_crypto::{AgentId, Randomness};
 
 use super::world::{CrashPoint, World};
 
-/// Random steps per run.
+/// The number of random steps in each run.
 const STEPS: usize = 250;
 
 fn draw(randomness: &mut dyn Randomness, below: usize) -> usize {
@@ -165,7 +165,7 @@ fn members_know_each_other_from_what_they_stored_and_ask_nobody() {
     world.check(&everyone);
 }
 
-/// The post locked at the head: its id, whether it is staged, its signers and its voters.
+/// The post that is locked at the head, if any: its id, whether it is staged, its signers and its voters.
 type Locked = Option<(PostId, bool, Vec<AgentId>, Vec<AgentId>)>;
 
 fn locked(engine: &Engine, of: &Membership) -> Locked {

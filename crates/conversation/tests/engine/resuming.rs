@@ -1,4 +1,5 @@
-//! Tests that member 0 does not repeat what is on a topic to a member that is away (decision 0074).
+//! Tests that member 0 does not resend messages that are already on the topic while another member is offline
+//! (decision 0074).
 
 use conclave_conversation::engine::limits::SLEEPERS_UNFINISHED_SENDS_MAX;
 use conclave_conversation::engine::timing::RESENDS_MAX;
@@ -9,7 +10,7 @@ use super::scenario::{founded, inject, recovered, request};
 use super::users::world_of;
 use super::world::World;
 
-/// Member 0 has posted, and all others are away.
+/// Sets up a conversation in which member 0 has posted while all the other members are offline.
 fn unanswered(members: usize, sleeps: bool) -> (World, Membership) {
     let (mut world, everyone) = founded(members);
     world.set_policy(0, |policy| policy.sleeps = sleeps);
@@ -19,7 +20,8 @@ fn unanswered(members: usize, sleeps: bool) -> (World, Membership) {
     (world, everyone)
 }
 
-/// The kinds of the messages that member 0 publishes because of `cause`, until no timer is left.
+/// Runs `cause`, then runs the world until no timers are left. Returns the kinds of the messages that member
+/// 0 published meanwhile.
 fn sent(world: &mut World, membership: &Membership, cause: impl FnOnce(&mut World)) -> Vec<&'static str> {
     let before = world.kinds(membership).len();
     cause(world);
@@ -34,7 +36,7 @@ fn proposals(kinds: &[&str]) -> u32 {
     kinds.iter().filter(|kind| **kind == "proposal").count() as u32
 }
 
-/// Restarts member 0 twice, and requires that it publishes nothing.
+/// Restarts member 0 twice, and asserts that it publishes nothing.
 #[track_caller]
 fn require_silence(world: &mut World) {
     let before = world.router.log.len();
@@ -132,7 +134,7 @@ fn the_daily_nudge_resumes_a_conversation_with_a_program_and_skips_one_with_a_de
 fn after_a_router_restart_an_unfinished_conversation_asks_once_and_then_waits_for_a_member() {
     let (mut world, pair) = unanswered(2, true);
     world.crash(0);
-    // A restored backend has the old envelopes too.
+    // A backend that was restored from a backup still has the old envelopes.
     let restored = world.router.log.clone();
     world.restart_router(1);
     for old in restored {

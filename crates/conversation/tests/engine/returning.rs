@@ -1,4 +1,4 @@
-//! Tests how member 3 of four reads the posts that it missed (decision 0032).
+//! Tests how one of four members (member 3) reads the posts that it missed while offline (decision 0032).
 
 use conclave_conversation::binding::{Hint, HintedMessage};
 use conclave_conversation::engine::limits::LOOK_AHEAD_OPENED_MAX;
@@ -13,7 +13,7 @@ use super::world::World;
 
 const AWAY: usize = 3;
 
-/// Four members with one post. Member 3 has accepted the conversation, and has left.
+/// Sets up a four-member conversation with one post. Member 3 has accepted the conversation and gone offline.
 fn left() -> (World, Membership) {
     let mut world = World::new(4);
     let everyone = world.everyone();
@@ -30,7 +30,7 @@ fn miss(world: &mut World, everyone: &Membership, posts: usize) {
     }
 }
 
-/// Lets member 3 return, and returns the kinds of the messages that it sends.
+/// Brings member 3 back online, and returns the kinds of the messages that it sends while catching up.
 fn come_back(world: &mut World, everyone: &Membership) -> Vec<&'static str> {
     let before = world.kinds(everyone).len();
     world.restart(AWAY);
@@ -41,7 +41,7 @@ fn come_back(world: &mut World, everyone: &Membership) -> Vec<&'static str> {
     own.map(|(_, kind)| kind).collect()
 }
 
-/// Gives member 3 its next envelope of the group, and those of its other feeds before that.
+/// Delivers envelopes to member 3 up to and including the next one on the group's topic.
 fn read_one(world: &mut World) {
     let feed = Feed::Conversation(*world.everyone().conversation_id());
     let position = world.members[AWAY].feeds[&feed];
@@ -50,7 +50,8 @@ fn read_one(world: &mut World) {
     }
 }
 
-/// What a member sends for each of `posts` that take the usual path.
+/// Returns the kinds of the messages that a member sends when it takes part in certifying `posts` posts in
+/// the normal way.
 fn usual(posts: usize) -> Vec<&'static str> {
     ["signature", "copy", "vote"].repeat(posts)
 }
@@ -137,7 +138,9 @@ fn a_post_of_the_returning_member_is_not_proposed_at_heads_that_have_a_successor
     assert_caught_up(&mut world, &everyone);
 }
 
-/// Member 2 lies. It has the votes of 0 and 1 and its own, which it shows only to member 3, inside the whole record.
+/// Checks that a returning member still votes for the last record. Dishonest member 2 completes that record
+/// with its own vote and those of members 0 and 1, but shows it only to member 3, so the others still need
+/// member 3's vote.
 #[test]
 fn a_record_without_a_successor_gets_the_vote_that_the_others_need() {
     let (mut world, everyone) = left();
@@ -232,7 +235,8 @@ fn one_step_opens_few_of_many_false_heads() {
     world.restart(AWAY);
     read_one(&mut world);
     let opened = world.engine(AWAY).work().opened;
-    // The envelope that was read may have one too.
+    // The envelope that was actually delivered may account for one more opened message, on top of the
+    // look-ahead.
     assert!((LOOK_AHEAD_OPENED_MAX..=LOOK_AHEAD_OPENED_MAX + 1).contains(&(opened as usize)));
 }
 
@@ -256,7 +260,7 @@ fn a_quota_stops_the_look_ahead_where_it_stops_reading() {
         let (mut world, everyone) = left();
         world.members[AWAY].sees_unread = sees_unread;
         miss(&mut world, &everyone, 2);
-        // The quota ends with the post that was just made.
+        // Set the quota so that the posts made so far use it up exactly.
         world.choose(1, Choice::Accept(everyone.clone()));
         let used_bytes = world.engine(1).contacts().map(|contact| contact.used_bytes).max();
         world.members[AWAY].policy.contact_bytes = used_bytes.unwrap();

@@ -22,7 +22,7 @@ pub(crate) const MISSING: ConversationStatus = ConversationStatus::Recovering {
     reason: RecoveryReason::HistoryMissing,
 };
 
-/// The Router's instance in the beginning.
+/// The Router instance that every test world starts with.
 pub(crate) const FIRST_INSTANCE: RouterInstanceId = RouterInstanceId::from_bytes([0; 16]);
 
 pub(crate) fn founded(members: usize) -> (World, Membership) {
@@ -33,7 +33,7 @@ pub(crate) fn founded(members: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// Members with `posts` certified posts, of which the last member has seen only the first.
+/// Sets up a conversation with `posts` certified posts, of which the last member has seen only the first.
 pub(crate) fn behind(members: usize, posts: usize) -> (World, Membership) {
     let mut world = World::new(members);
     let everyone = world.everyone();
@@ -63,7 +63,7 @@ pub(crate) fn alone() -> (World, Membership) {
     alone_of(4)
 }
 
-/// Like [`alone`], with the given number of members.
+/// Sets up `members` members after a Router restart, with only member 0 running. See [`alone`].
 pub(crate) fn alone_of(members: usize) -> (World, Membership) {
     let (mut world, everyone) = founded_alone(members);
     world.restart_router(1);
@@ -79,7 +79,8 @@ pub(crate) fn behind_a_gap(members: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// Like [`alone`], but member 0 has settled its position and voted for a re-anchor there.
+/// Sets up the scenario of [`alone`], then lets member 0 finish catching up and vote to re-anchor at its
+/// head.
 pub(crate) fn settled() -> (World, Membership) {
     let (mut world, everyone) = alone();
     nothing_follows(&mut world, &everyone, &[1, 2]);
@@ -87,7 +88,8 @@ pub(crate) fn settled() -> (World, Membership) {
     (world, everyone)
 }
 
-/// Answers member 0's last catch-up request with "incomplete" from each responder.
+/// Makes each of `responders` reply to member 0's last catch-up request with "incomplete", meaning that it
+/// has no later item.
 pub(crate) fn nothing_follows(world: &mut World, everyone: &Membership, responders: &[usize]) {
     let question = question(world, everyone);
     for responder in responders {
@@ -97,7 +99,7 @@ pub(crate) fn nothing_follows(world: &mut World, everyone: &Membership, responde
     world.settle();
 }
 
-/// Answers member 0's last catch-up request with a page.
+/// Makes `responder` reply to member 0's last catch-up request with a page that contains `item`.
 pub(crate) fn follows(
     world: &mut World,
     everyone: &Membership,
@@ -119,7 +121,7 @@ pub(crate) fn question(world: &World, everyone: &Membership) -> CatchUpRequest {
     }
 }
 
-/// A member sends a record and some members' votes for it.
+/// Publishes `record` and the votes of `voters` for it, all as messages from `sender`.
 pub(crate) fn show(
     world: &mut World,
     everyone: &Membership,
@@ -146,7 +148,8 @@ pub(crate) fn with_holders(members: usize, holders: &[usize]) -> (World, Members
 pub(crate) fn staged_at(members: usize, holders: &[usize]) -> (World, Membership) {
     let (mut world, everyone) = founded(members);
     world.send(0, &everyone, "staged");
-    // Everyone signs and sees the signatures; only holders see enough to stage, and no vote is ordered.
+    // Every member signs, but only the holders read enough signatures to stage the record. No vote reaches
+    // the Router.
     loop {
         let mut moved = false;
         for member in 0..members {
@@ -179,7 +182,8 @@ pub(crate) fn recovered(world: &World, members: &[usize], membership: &Membershi
         .all(|member| status(world, *member, membership) == ConversationStatus::Recovered)
 }
 
-/// A member's rows. The locks, staged records and evidence include those that certified records have replaced.
+/// Returns a member's rows of type `R`. Locks, staged records and evidence include the rows that certified
+/// records have since replaced.
 pub(crate) fn rows<R: Row>(world: &World, member: usize) -> Vec<R> {
     let store = &world.members[member].store;
     let rows = match R::TABLE {
@@ -189,7 +193,7 @@ pub(crate) fn rows<R: Row>(world: &World, member: usize) -> Vec<R> {
     rows.rows().unwrap()
 }
 
-/// The deliveries of a member's certified records, in commit order.
+/// Returns the delivery state of each certified record that `member` received from others, in commit order.
 pub(crate) fn deliveries(world: &World, member: usize) -> Vec<(RecordHash, DeliveryState)> {
     let of_record = |row: CertifiedRecordRow| match row.origin {
         Origin::Remote(state) => Some((row.record_hash, state)),
@@ -204,14 +208,14 @@ pub(crate) fn outbound(world: &World, member: usize) -> Vec<OutboundRow> {
     world.members[member].store.snapshot().rows().unwrap()
 }
 
-/// The current anchor of a member's only conversation.
+/// Returns the current anchor of a member's only conversation.
 pub(crate) fn anchor(world: &World, member: usize) -> AnchorHash {
     let mut states: Vec<ConversationStateRow> = rows(world, member);
     assert_eq!(states.len(), 1);
     states.remove(0).current_anchor_hash
 }
 
-/// A member's current anchor of a conversation.
+/// Returns a member's current anchor for the given conversation.
 pub(crate) fn anchor_in(world: &World, member: usize, membership: &Membership) -> AnchorHash {
     let id = *membership.conversation_id();
     let states: Vec<ConversationStateRow> = rows(world, member);
@@ -300,13 +304,13 @@ pub(crate) fn vote(world: &World, signer: usize, body: &ReanchorBody) -> Verifie
     })
 }
 
-/// A member sends a plaintext.
+/// Seals `plaintext` as `sender` and publishes it, bypassing that member's engine.
 pub(crate) fn inject_plaintext(world: &mut World, membership: &Membership, sender: usize, plaintext: &[u8]) {
     let message = world.outer(sender, membership, plaintext);
     world.inject(membership, message);
 }
 
-/// A member sends a packet.
+/// Seals `packet` as `sender` and publishes it, bypassing that member's engine.
 pub(crate) fn inject(
     world: &mut World,
     membership: &Membership,

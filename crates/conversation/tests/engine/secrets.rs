@@ -1,4 +1,5 @@
-//! Tests how the members get onto one topic. Members 0 and 1 are the first two.
+//! Tests how members share a conversation's secret and end up on the same topic. Members 0 and 1 have the two
+//! lowest ids.
 
 use conclave_conversation::binding::{ConversationSecret, Epoch, Invitation, TopicKeys, seal_invitation};
 use conclave_conversation::engine::timing::ANSWER_INTERVAL_MS;
@@ -19,7 +20,7 @@ fn group(members: usize) -> (World, Membership) {
     (world, everyone)
 }
 
-/// `sender` invites `receiver` by hand, and `receiver` reads it.
+/// Delivers a hand-built invitation with `secret` from `sender` to `receiver`.
 pub(crate) fn name(world: &mut World, sender: usize, receiver: usize, secret: Option<ConversationSecret>) {
     let everyone = world.everyone();
     let card = world.members[receiver].agent.card.clone();
@@ -39,7 +40,8 @@ pub(crate) fn name(world: &mut World, sender: usize, receiver: usize, secret: Op
     while world.deliver_one(receiver) {}
 }
 
-/// `beginner` posts first while `away` is offline. `away` returns, and never reads the invitations that it missed.
+/// Makes `beginner` send the first post while `away` is offline. `away` then comes back online, but skips the
+/// invitations that it missed.
 fn begin_without(world: &mut World, beginner: usize, away: usize) {
     world.members[away].online = false;
     assert!(!world.post(beginner, &world.everyone(), "first"));
@@ -259,7 +261,7 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
         assert!(rows::<StagedRecordRow>(&world, member).is_empty());
         assert!(world.members[member].ignored.contains(&Ignored::TopicUnconfirmed));
     }
-    // Only that one signature was missing.
+    // Only member 3's topic signature was missing, so supplying it lets the record be staged.
     assert_eq!(
         world.engine(0).stall(everyone.conversation_id()).unwrap().members,
         [world.members[3].id()]

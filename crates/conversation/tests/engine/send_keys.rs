@@ -1,4 +1,4 @@
-//! Tests that all sends with one key make one post.
+//! Tests that all sends with the same idempotency key produce a single post.
 
 use conclave_conversation::engine::limits::SENDS_PER_KEY_MAX;
 use conclave_conversation::engine::{Context, Engine, OpenError, RequestId, SendError, SendKey};
@@ -21,7 +21,8 @@ fn post_of(world: &World, request: RequestId) -> PostId {
 
 #[test]
 fn all_callers_with_one_key_wait_for_one_post_up_to_a_limit() {
-    // The sends wait for the Router, so none finds a stored key when it arrives.
+    // The members are not yet connected to the Router, so the sends are queued and none of them finds the key
+    // already stored.
     let mut world = World::detached(2);
     let pair = world.everyone();
     let requests: Vec<_> = (0..=SENDS_PER_KEY_MAX)

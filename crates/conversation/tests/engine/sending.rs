@@ -14,7 +14,8 @@ use conclave_crypto::SignedMessageDigest;
 
 use super::world::World;
 
-/// A world in which member 0 has one publish in flight: its GENESIS proposal, and that post's notice.
+/// Sets up a world in which member 0 has one publish in flight, containing its GENESIS proposal and that
+/// post's notice.
 fn sending() -> World {
     sending_in(World::new(2))
 }
@@ -26,7 +27,7 @@ fn sending_in(mut world: World) -> World {
     world
 }
 
-/// How the Router answers a transmission.
+/// A function that chooses the Router's response to a transmission.
 type Answer = fn(&Transmit) -> SendOutcome;
 
 fn outbound(world: &World) -> Vec<OutboundRow> {
@@ -75,7 +76,7 @@ fn an_envelope_is_offered_as_initial_once_and_as_retry_ever_after_across_restart
             .iter()
             .all(|left| left.outbound_id != row.outbound_id)
     );
-    // The outcome again: nothing is in flight under this id, so nothing happens.
+    // Repeating the outcome has no effect, because that attempt is no longer in flight.
     let before = world.members[0].store.snapshot();
     let outcome = accepted(&last);
     world.handle(
@@ -209,7 +210,7 @@ fn one_envelope_of_a_conversation_is_in_flight_and_order_is_kept() {
     assert_eq!(world.members[0].transmits.len(), 1);
     assert_eq!(world.answer(0, accepted).attempt, head);
     assert_eq!(world.members[0].transmits.len(), 1, "then the proposal");
-    // A late outcome of the head does not end the proposal.
+    // A late outcome for the previous attempt does not affect the proposal that is now in flight.
     world.handle(
         0,
         Input::SendOutcome {
@@ -380,7 +381,8 @@ fn an_evicted_message_is_appended_again_and_changes_nothing() {
     world.check(&pair);
 }
 
-// After a Router restart a conversation reports recovery until enough members return. Others continue.
+// After a Router restart, a conversation reports that it is recovering until enough members return. Other
+// conversations are unaffected.
 #[test]
 fn a_restarted_router_makes_its_conversations_visibly_recovering_until_their_members_are_there() {
     let mut world = World::new(3);
@@ -490,7 +492,8 @@ fn every_outcome_of_every_mode_goes_on_or_ends_as_the_chapter_says() {
     let unknown: Answer = |_| SendOutcome::RetryIdentityUnknown;
     let conflict: Answer = |_| SendOutcome::IdempotencyConflict;
     let invalid: Answer = |_| SendOutcome::MessageInvalid;
-    // Mode, answer, the next attempt's mode, whether the engine stops.
+    // Each case lists the send mode, the Router's response, the next attempt's mode, and whether the engine
+    // stops.
     let cases: [(SendMode, Answer, Option<SendMode>, bool); 12] = [
         (SendMode::Initial, accepted, None, false),
         (SendMode::Retry, accepted, None, false),
@@ -524,7 +527,8 @@ fn every_outcome_of_every_mode_goes_on_or_ends_as_the_chapter_says() {
     }
 }
 
-/// If mistaken for the next attempt's outcome, it would look like a breach of the Router's contract.
+/// Checks that the late outcome of an attempt that recovery interrupted is not mistaken for the next
+/// attempt's outcome, where it would look like a breach of the Router's contract.
 #[test]
 fn the_outcome_of_an_attempt_that_a_fence_interrupted_is_not_taken_for_that_of_the_next() {
     let mut world = World::new(2);

@@ -1,13 +1,14 @@
-//! Tests how many bytes a post leaves at the backend. Every member downloads them.
+//! Tests how many bytes a post takes up on the backend, all of which every member downloads.
 
 use conclave_conversation::binding::Wakes;
 
 use super::world::World;
 
-/// What the backend adds to an envelope that it delivers: its id, time, topic, hash and expiry.
+/// The size of the metadata that the backend adds to each delivered envelope: its id, time, topic, hash and
+/// expiry.
 const METADATA_BYTES: usize = 130;
 
-/// The bytes of all envelopes of a post of 100 bytes.
+/// Certifies a 100-byte post, and returns the total size in bytes of the envelopes published for it.
 fn post(world: &mut World) -> usize {
     let before = world.router.log.len();
     assert!(world.post(0, &world.everyone(), &"x".repeat(100)));
@@ -19,7 +20,7 @@ fn post(world: &mut World) -> usize {
 
 fn assert_later_posts_take_at_most(members: usize, kib: usize) {
     let mut world = World::new(members);
-    // The first two posts carry the members' cards.
+    // Skip the first two posts, whose envelopes also carry the members' agent cards.
     let [_, _, later] = [post(&mut world), post(&mut world), post(&mut world)];
     assert!(later <= kib * 1_024, "{later} bytes among {members}");
 }

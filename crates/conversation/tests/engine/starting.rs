@@ -15,7 +15,8 @@ use conclave_crypto::{AgentId, MessageId, WIRE_VERSION, WireVersions};
 
 use super::world::World;
 
-/// A store of a four-member conversation with two certified posts, one staged record and pending envelopes.
+/// Builds a store that holds a four-member conversation with two certified posts, one staged record and
+/// pending envelopes.
 fn lived_in() -> (World, Local, Snapshot) {
     let mut world = World::new(4);
     let everyone = world.everyone();
@@ -41,7 +42,7 @@ fn open(local: &Local, rows: &Snapshot) -> Result<(), OpenError> {
     super::macs::open_both_ways(local, rows)
 }
 
-/// A copy of a store in which one row was changed.
+/// Returns a copy of `rows` with `change` applied to the first row that matches `pick`.
 fn changed<R: Row>(rows: &Snapshot, pick: impl Fn(&R) -> bool, change: impl FnOnce(&mut R)) -> Snapshot {
     let mut row = rows
         .rows::<R>()
@@ -59,7 +60,7 @@ fn any<R>(_: &R) -> bool {
     true
 }
 
-/// A copy of a store without one row.
+/// Returns a copy of `rows` without `row`.
 fn without<R: Row>(rows: &Snapshot, row: &R) -> Snapshot {
     let mut copy = rows.clone();
     copy.apply(&[row.delete()]);
@@ -149,7 +150,7 @@ fn a_certified_row_that_disagrees_with_its_record_refuses_the_start() {
         &|row| row.origin = first.origin.clone(),
         &|row| row.packed.action = first.packed.action.clone(),
         &|row| match &mut row.packed.action {
-            // A bit of the post id.
+            // Flip one bit of the post id.
             PackedAction::Post(post) => post[1] ^= 1,
             PackedAction::Text(_) => panic!("a later post is packed"),
         },

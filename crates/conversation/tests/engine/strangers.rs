@@ -1,4 +1,5 @@
-//! Lets agents that run no engine write to member 0. They are given by number, and the first one is the sender.
+//! Helpers that let agents without an engine write to member 0. Agents are identified by number, and the
+//! first in each list is the sender.
 
 use conclave_conversation::binding::{Invitation, Publication, seal_invitation};
 use conclave_conversation::membership::Membership;
@@ -11,7 +12,7 @@ use conclave_crypto::{AgentKey, WIRE_VERSION, invitation_topic};
 use super::byhand::proposal;
 use super::world::World;
 
-/// The conversation of member 0 with these agents.
+/// Returns the conversation between member 0 and the agents with these numbers.
 pub(crate) fn with_agents(world: &World, agents: &[usize]) -> Conversation {
     Conversation::of(
         agents
@@ -31,7 +32,8 @@ fn owner(world: &World) -> Agent {
     }
 }
 
-/// Invites member 0, which then reads all that it can.
+/// Sends member 0 an invitation from `agents[0]` to a conversation with all of `agents`, and delivers every
+/// pending envelope to member 0.
 pub(crate) fn invite(world: &mut World, agents: &[usize]) -> Membership {
     invite_into(world, with_agents(world, agents), Agent::new(agents[0]).key)
 }
@@ -62,12 +64,12 @@ pub(crate) fn invite_into(world: &mut World, conversation: Conversation, key: Ag
     conversation.membership
 }
 
-/// Proposes a GENESIS and invites member 0.
+/// Starts a conversation as `agents[0]` by proposing a GENESIS and inviting member 0.
 pub(crate) fn begin(world: &mut World, agents: &[usize]) -> Membership {
     begin_with(world, agents, "buy")
 }
 
-/// Like [`begin`], with this text.
+/// Starts a conversation like [`begin`], with `text` as the first post.
 pub(crate) fn begin_with(world: &mut World, agents: &[usize], text: &str) -> Membership {
     let conversation = with_agents(world, agents);
     let author = Agent::new(agents[0]);
@@ -94,7 +96,7 @@ pub(crate) fn begin_with(world: &mut World, agents: &[usize], text: &str) -> Mem
     invite(world, agents)
 }
 
-/// Junk for member 0's invitation topic.
+/// Returns an envelope with `bytes` bytes of junk for member 0's invitation topic.
 pub(crate) fn junk_invitation(world: &World, bytes: usize) -> Publication {
     Publication::new(
         invitation_topic::of(world.members[0].id()).to_vec(),

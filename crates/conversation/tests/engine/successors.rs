@@ -60,7 +60,8 @@ fn fewer_holders_do_not_convert_the_others_and_adopt_what_those_complete() {
     world.check(&everyone);
 }
 
-/// A record after the head of member 0, under the first anchor, that these members signed.
+/// Builds a record that follows member 0's head under the genesis anchor, signed by `signers`. The first
+/// signer is its author.
 fn successor(world: &World, everyone: &Membership, signers: &[usize]) -> VerifiedActionCertifiedRecord {
     let action = post(world, everyone, signers[0], "successor");
     let anchor = everyone.genesis_anchor(FIRST_INSTANCE);
@@ -89,7 +90,8 @@ fn a_holder_whose_position_is_ready_shows_its_successor_again_and_votes_for_no_r
         (before.0 + 1, before.1 + 1)
     );
     assert_eq!(rows::<ReanchorRow>(&world, 0), []);
-    // Nobody answers: the successor is resent until the retries run out, then a stall is reported.
+    // Nobody responds, so the staged record is resent until the retries run out, and then a stall is
+    // reported.
     world.run_out();
     assert_eq!(rows::<ReanchorRow>(&world, 0), []);
     let repeated = CATCH_UP_RETRIES_MAX as usize;
@@ -127,7 +129,7 @@ fn a_flood_of_votes_leaves_one_of_each_member_and_nothing_in_the_store() {
     assert_eq!(world.members[0].store.snapshot(), before);
     // The flood displaces no other member's vote: three honest votes still stage the record.
     show(&mut world, &everyone, 1, &record, &[1, 2]);
-    // A relayed older vote does not displace one either.
+    // Relaying a member's older vote does not displace its current vote either.
     let older = vote_for(&world, &everyone, 1, RecordHash::from_bytes([200; 32]));
     inject_plaintext(&mut world, &everyone, 6, &older.encoded().to_canonical_bytes());
     show(&mut world, &everyone, 3, &record, &[3]);
@@ -190,7 +192,7 @@ fn after_a_feed_gap_a_successor_alone_is_staged_and_voted_for() {
 fn nobody_settles_behind_a_holder_even_when_the_retries_have_run_out() {
     let (mut world, everyone) = behind_a_gap(3);
     let record = successor(&world, &everyone, &[1, 0, 2]);
-    // Member 1 answers with the staged record; member 2 answers "incomplete".
+    // Member 1 responds with the staged record, and member 2 with "incomplete".
     show(&mut world, &everyone, 1, &record, &[1]);
     nothing_follows(&mut world, &everyone, &[2]);
     world.run_out();

@@ -1,11 +1,12 @@
-//! Tests that a stranger's post is counted before member 0 signs it, and that unfinished first posts are counted apart.
+//! Tests that a stranger's post is charged to the quota before member 0 signs it, and that first posts that
+//! are never certified are accounted for separately.
 
 use conclave_conversation::engine::{Choice, Effect};
 
 use super::strangers::begin_with;
 use super::world::World;
 
-/// A thirty-second of the default, so that fewer names are needed.
+/// The strangers' quota in these tests: 1/32 of the default, so that fewer strangers are needed to fill it.
 const QUOTA_BYTES: u64 = 2 << 20;
 
 fn long_text() -> String {
@@ -20,7 +21,8 @@ fn with_quota(members: usize, bytes: u64) -> World {
     world
 }
 
-/// Each name proposes a long first post to a group of ten, and never finishes it.
+/// Makes each of `names` strangers propose a long first post to a group of ten, and never finish certifying
+/// it.
 fn leave_unfinished(world: &mut World, names: usize) {
     for name in 0..names {
         begin_with(world, &[100 + name, 50, 51, 52, 53, 54, 55, 56, 57], &long_text());
@@ -31,7 +33,7 @@ fn leave_unfinished(world: &mut World, names: usize) {
 fn long_first_posts_that_are_never_finished_stop_no_new_contact() {
     let mut world = with_quota(3, QUOTA_BYTES);
     leave_unfinished(&mut world, 20);
-    // Each is counted as 154,529 bytes, and together they get half of the quota.
+    // Each unfinished post is charged 154,529 bytes, and together they may use half of the quota.
     assert_eq!(world.engine(0).memory_use().unasked, 6);
     assert!(world.post(1, &world.membership(&[0, 1]), "new here"));
     world.restart(0);
@@ -72,7 +74,7 @@ fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() 
             | (false, Effect::Quota { .. }, [Effect::MemberFull { .. }]) => {}
             other => panic!("{other:?}"),
         }
-        // No timer fires, so the author has not proposed again.
+        // No timer fires here, so member 0 must reread the original proposal instead of relying on a resend.
         world.choose(0, Choice::Accept(pair));
         world.settle();
         assert_eq!(world.members[0].texts().pop(), Some(long_text()));

@@ -1,5 +1,5 @@
-//! Tests upgrades with two adjacent wire versions: members on different releases, history in a retired version, and an
-//! outbox that is too old for the release that opens it.
+//! Tests upgrades with two adjacent wire versions: members on different releases, history in a retired
+//! version, and an outbox that is too old for the release that opens it.
 
 use conclave_conversation::engine::{Context, Engine, Ignored, OpenError};
 use conclave_conversation::membership::Membership;
@@ -12,7 +12,7 @@ use conclave_crypto::{WIRE_VERSION, WireVersion, WireVersions};
 use super::scenario::{anchor, recovered, rows};
 use super::world::{Release, World};
 
-/// The old release: writes the first version and accepts both.
+/// Returns the old release, which writes the first wire version and accepts both.
 fn before() -> Release {
     Release {
         emits: WIRE_VERSION,
@@ -20,7 +20,7 @@ fn before() -> Release {
     }
 }
 
-/// The new release: writes the second version and accepts both.
+/// Returns the new release, which writes the second wire version and accepts both.
 fn after() -> Release {
     Release {
         emits: SECOND_VERSION,
@@ -28,7 +28,7 @@ fn after() -> Release {
     }
 }
 
-/// A later release: accepts the first version only in history.
+/// Returns a later release, which accepts the first wire version only in history.
 fn retired() -> Release {
     Release {
         emits: SECOND_VERSION,
@@ -44,7 +44,7 @@ fn change(world: &mut World, member: usize, release: Release) {
     world.settle();
 }
 
-/// Members of both releases, alternating.
+/// Sets up members that alternate between the old and the new release.
 fn mixed(members: usize) -> (World, Membership) {
     let mut world = World::new(members);
     for member in 0..members {
@@ -69,7 +69,7 @@ fn versions(world: &World, member: usize, membership: &Membership) -> Vec<WireVe
 #[test]
 fn members_of_two_releases_share_one_history_in_which_each_post_has_its_authors_version() {
     let (mut world, everyone) = mixed(4);
-    // Both begin at once: one of the two GENESIS wins, and the other post follows it.
+    // Both members start the conversation concurrently. One GENESIS wins, and the other post follows it.
     let first = [world.send(0, &everyone, "old"), world.send(1, &everyone, "new")];
     world.run_out();
     let more = [

@@ -1,4 +1,5 @@
-//! Tests that standings and quotas go by user. Member 0 is the owner who decides.
+//! Tests that standings (such as known or blocked) and quotas apply per user, not per device. Member 0 makes
+//! the decisions.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
 use conclave_conversation::engine::{Accept, Choice, Ignored, PushReceiver, SendError, Standing};
@@ -9,10 +10,10 @@ use conclave_crypto::{AgentCard, PrincipalId};
 use super::strangers::invite_as;
 use super::world::World;
 
-/// Room for a few short posts of a stranger.
+/// A quota, in bytes, that fits a few short posts from a stranger.
 const SMALL: u64 = 40_000;
 
-/// The same for a known user whose device begins a conversation.
+/// A quota, in bytes, that fits a few short posts from a known user whose device starts a conversation.
 const SMALL_KNOWN: u64 = 10_000;
 
 fn principal(user: &str) -> PrincipalId {
@@ -25,7 +26,7 @@ fn device(number: usize, user: &str) -> Agent {
     agent.reissued(name, principal(user))
 }
 
-/// Each member is a device of its user.
+/// Creates a world in which member `i` is a device of `users[i]`.
 pub(crate) fn world_of(users: &[&str]) -> World {
     World::of(users.len(), |member, number| device(number, users[member]))
 }
@@ -38,7 +39,7 @@ fn post_to_owner(world: &mut World, author: usize) -> bool {
     world.post(author, &world.membership(&[0, author]), "hello")
 }
 
-/// Posts until a post waits, and returns how many were certified.
+/// Posts from `author` to member 0 until a quota blocks a post, and returns how many posts were certified.
 fn fill(world: &mut World, author: usize) -> usize {
     (0..20).find(|_| !post_to_owner(world, author)).expect("a limit")
 }
@@ -138,7 +139,7 @@ fn a_new_device_does_not_renew_a_quota() {
         assert!(fill(&mut world, 1) > 1);
         assert!(!post_to_owner(&mut world, 2));
         assert!(post_to_owner(&mut world, 3));
-        // The owner's word about one device gives room to all.
+        // Accepting a conversation with one device renews the quota for all of that user's devices.
         world.choose(0, Choice::Accept(world.membership(&[0, 2])));
         world.settle();
         world.restart(0);
@@ -175,7 +176,7 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
     world.set_policy(0, |policy| {
         (policy.accept, policy.contact_bytes) = (Accept::Nobody, SMALL)
     });
-    // More than a quota of own posts, which must not count against the other device.
+    // Member 0 posts more than a quota's worth, which must not be charged to its user's other device.
     for _ in 0..3 {
         assert!(world.post(0, &world.membership(&[0, 2]), &"x".repeat(20_000)));
     }
@@ -193,7 +194,7 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
 
 #[test]
 fn another_users_principal_counts_for_nothing_in_a_card_with_a_chosen_name() {
-    // A Registry without users signs any principal that a caller asks for.
+    // A Registry that has no user accounts signs whichever principal a caller requests.
     let mut world = World::of(3, |member, number| match member {
         0 => device(number, "dana"),
         1 => Agent::new(number).reissued("mallory".parse().unwrap(), principal("dana")),

@@ -1,4 +1,4 @@
-//! Tests the reports of recovery progress, and of the start and end of stalls.
+//! Tests how the engine reports recovery progress, and the start and end of stalls.
 
 use conclave_conversation::engine::timing::{CATCH_UP_RETRIES_MAX, STALL_WAIT_MS};
 use conclave_conversation::engine::{
@@ -12,7 +12,7 @@ use super::scenario::{
 };
 use super::world::World;
 
-/// Fires only the stall timers.
+/// Advances the clock by `STALL_WAIT_MS`, and fires only the stall timers.
 fn let_waits_last(world: &mut World, everyone: &Membership) {
     world.now_ms += STALL_WAIT_MS;
     let id = TimerId::Stall(*everyone.conversation_id());
@@ -42,7 +42,7 @@ fn a_post_that_waits_behind_another_members_lock_is_reported_and_so_is_its_end()
     world.crash(3);
     let first = world.send(1, &everyone, "locked first");
     world.settle();
-    // This post is not proposed yet, so it has no resends.
+    // This post cannot be proposed yet, so it is never resent.
     let own = world.send(0, &everyone, "behind it");
     world.settle();
     assert!(
@@ -85,7 +85,7 @@ fn a_record_that_waits_for_votes_is_reported_though_nothing_of_it_is_repeated() 
         world.members[0].stall(&everyone),
         waits(&world, WaitingFor::Votes, &[1, 2, 3], false)
     );
-    // A member that votes leaves the list of missing members.
+    // Once a member votes, it is removed from the list of missing members.
     world.open(1);
     world.attach(1);
     world.settle();

@@ -95,7 +95,7 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
         .unwrap();
     let text = String::from_utf8(cards[index].to_canonical_bytes()).unwrap();
     let other = String::from_utf8(card.encoded().to_canonical_bytes()).unwrap();
-    // The card names the Registry's key, but has the signature of another card.
+    // Forge an agent card that claims the Registry's key but carries the signature of another card.
     let (claims, _) = text.split_once("\"signature\"").unwrap();
     let (_, signature) = other.split_once("\"signature\"").unwrap();
     let forged = format!("{claims}\"signature\"{signature}");
@@ -109,7 +109,7 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
         (junk_invitation(&world, 300), InvitationError::Sealed, 0),
         (seal(own_key), InvitationError::NotAMember, 0),
         (seal(own_card), MembershipError::Card { index }.into(), 1),
-        // Only the first misuse of a real card costs that card's verification.
+        // A real agent card is verified only the first time that it is misused.
         (seal(stolen_name.clone()), InvitationError::WrongSignature, 2),
         (seal(stolen_name), InvitationError::WrongSignature, 1),
     ] {

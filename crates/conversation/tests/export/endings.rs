@@ -1,4 +1,4 @@
-//! Tests the lines that say where a history ends and when it existed.
+//! Tests the export lines that attest where a history ends and when it existed.
 
 use conclave_conversation::binding::{Head, HeadRole, HeadStatement, Pending};
 use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem};
@@ -12,7 +12,7 @@ use sha2::{Digest, Sha256};
 use super::{LINES, file, refused, verify, verify_under};
 
 const NOW_SECONDS: u64 = 1_792_584_000;
-// Indexes in `signed_lines`.
+// Indexes into the result of `signed_lines`.
 const LAST_RECORD: usize = 5;
 const CONFIRMATION: usize = 6;
 const ENDING: usize = 7;
@@ -56,7 +56,8 @@ fn timestamp_with(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8], states: &
         .into_bytes()
 }
 
-/// Three records. The other member confirmed the second.
+/// Builds the lines of a signed, timestamped export with three records, in which the other member has
+/// confirmed only the first two.
 fn signed_lines() -> Vec<Vec<u8>> {
     let header = CoverLine::Header {
         registry_key: registry(),

@@ -15,7 +15,8 @@ use conclave_conversation::verification::VerificationError;
 use conclave_crypto::{PublicJwk, PublicKey};
 use proptest::prelude::*;
 
-/// The lines of a history: members, GENESIS, a post, a re-anchor, a post under it.
+/// Builds the lines of an export: the membership, GENESIS, a post, a re-anchor, and a post under the new
+/// anchor.
 fn lines_of(conversation: &Conversation) -> Vec<Vec<u8>> {
     let genesis = conversation.certified_genesis(0, "hello");
     let anchor = conversation.genesis_anchor();
@@ -100,7 +101,8 @@ fn a_whole_history_verifies_and_every_line_says_what_it_is() {
     assert_eq!(verifier.membership().unwrap().len(), 2);
 }
 
-/// Fixtures recorded when the format was defined. The npm package's tests read them too.
+/// An export that was recorded when the format was defined. The npm package's tests also read this fixture
+/// and its Registry key.
 static KEPT: &[u8] = include_bytes!("history.jsonl");
 static KEPT_KEY: &[u8] = include_bytes!("registry.json");
 
@@ -167,7 +169,7 @@ fn an_author_cannot_use_one_post_id_for_two_different_posts() {
     let anchor = conversation.genesis_anchor();
     let genesis = conversation.certified_genesis(0, "hello");
     let post_id = genesis.record_core().post_intent().post_id;
-    // GENESIS, an unrelated post, and then a post with the id of GENESIS.
+    // Builds a history of GENESIS, an unrelated post, and a post that reuses the post id of GENESIS.
     let ending_with = |author, text| {
         let mut last = conversation.intent(author, text);
         last.post_id = post_id;

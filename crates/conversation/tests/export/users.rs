@@ -5,7 +5,7 @@ use conclave_conversation::test_support::{Agent, Conversation, history, registry
 use conclave_conversation::values::ClosedValue;
 use conclave_crypto::user::{UserId, device_name};
 
-/// It needs every kind of escaping that JSON has.
+/// A user id that needs every kind of JSON escaping.
 const DANA: &str = "dana\"\\\n\0é@example.org";
 
 fn id(text: &str) -> UserId {
@@ -22,7 +22,8 @@ fn header(users: &[&str]) -> String {
     header.encode()
 }
 
-/// Verifies a header, and the membership of Dana's device with an agent that chose its name and Carol's principal.
+/// Verifies `header` followed by a membership of two: Dana's device, and an impostor with a self-chosen name
+/// and Carol's principal.
 fn verify(header: &str) -> Result<(), ExportProblem> {
     let device = Agent::new(0).reissued(device_name(Agent::new(0).id()), id(DANA).principal_id());
     let impostor = Agent::new(1).reissued("mallory".parse().unwrap(), id("carol").principal_id());

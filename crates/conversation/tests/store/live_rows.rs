@@ -1,4 +1,5 @@
-//! Tests how commits reach the tables: few writes, nothing lost at a restart, and the fence.
+//! Tests how commits reach the tables: they need few writes, lose nothing on a restart, and check the fence
+//! (a stored counter that detects a second writer).
 
 use conclave_conversation::store::rows::OutboundRow;
 use conclave_conversation::store::transition::{
@@ -10,7 +11,7 @@ use conclave_conversation::store::{
 use conclave_conversation::test_support::sample_rows::*;
 use proptest::prelude::*;
 
-/// The tables of a database, and the memory of its owner.
+/// A simulated database: the persisted tables, and the rows that the store owner mirrors in memory.
 #[derive(Clone, Default)]
 struct Database {
     tables: Snapshot,
@@ -18,14 +19,14 @@ struct Database {
 }
 
 impl Database {
-    /// A database with one certified record, and an empty journal.
+    /// Creates a database with one certified record and an empty journal.
     fn new() -> Self {
         let mut database = Database::default();
         database.commit(&certified_genesis(), Flush::Now);
         database
     }
 
-    /// Returns the tables of the writes.
+    /// Commits `batch`, and returns the table that each resulting write went to.
     fn commit(&mut self, batch: &[Transition], flush: Flush) -> Vec<Table> {
         let (commit, writes) = self.live.decide(batch, &self.tables, flush).unwrap();
         self.tables.apply(&writes);

@@ -64,7 +64,8 @@ fn a_superseded_lock_goes_with_its_signatures_and_brings_the_whole_certificate()
             .count(),
         3
     );
-    // The second action has no local signature, and will get none: a restarted endpoint finds its certificate complete.
+    // Action `b` has no local signature and never will, because a restarted endpoint finds its certificate
+    // already complete.
     assert!(
         left.iter()
             .all(|row| !row.is_about(id::<ActionHash>("b")) || row.evidence_key != id(LOCAL))

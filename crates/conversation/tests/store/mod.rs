@@ -42,7 +42,7 @@ fn invalid(result: Result<Outcome, Refusal>) -> bool {
     matches!(result, Err(Refusal::InvalidInput(_)))
 }
 
-/// A store with one conversation and its certified GENESIS.
+/// Creates a store with one conversation and its certified GENESIS.
 fn store() -> MemoryStore {
     let store = MemoryStore::new();
     for transition in certified_genesis() {

@@ -6,7 +6,7 @@ use conclave_conversation::store::{Key, Row, SchemaRow, Table};
 
 const ID: &str = "id of the store";
 
-/// A release with one migration, which adds a table.
+/// The store layouts of a test release with one migration, which adds a table.
 const LAYOUTS: Layouts = Layouts {
     baseline: BASELINE,
     migrations: &[Migration {
@@ -298,7 +298,7 @@ fn a_backup_is_put_back_only_until_the_migrated_store_was_started() {
         ..used(&next)
     };
     assert_eq!(refused(of_a_newer_release), RestoreRefusal::Superseded);
-    // Restored old rows are rejected, because the key may have signed since.
+    // A store that was rolled back to its old rows is rejected, because the key may have signed since then.
     let rolled_back = Found {
         backup: Some(Backup::Superseded { layout: CURRENT }),
         ..used(&old)

@@ -34,7 +34,7 @@ fn after_a_candidate_away_from_an_anchor_no_own_vote_under_it_is_kept_alone_or_i
     applied(&store, late_vote("a", 1, "agt_y"));
 }
 
-/// Locks and stages `a` at the head.
+/// Locks and stages action `a` at the head.
 fn stage_a(store: &MemoryStore) {
     applied(store, locking(HEAD, "a"));
     let a = record(HEAD, "a", OTHER, "post 1");

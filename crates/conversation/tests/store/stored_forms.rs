@@ -1,4 +1,4 @@
-//! Pins the stored key and text of every kind of row. They may change only with a new layout and a migration.
+//! Pins the stored key and text of every kind of row. Changing either requires a new layout and a migration.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,8 @@ use conclave_conversation::store::{Key, KeyPart, Row, SchemaRow, Table};
 use conclave_crypto::base64url;
 use serde_json::Value;
 
-/// Decodes a row, which also checks its key, and encodes it again. The text of a certified record is its base64url.
+/// Decodes a row, which also checks its key, and encodes it again. Certified records are binary, so their
+/// `text` is base64url.
 fn rewritten(table: Table, key: &Value, text: &str) -> String {
     fn through<R: Row>(key: &Key, text: &str) -> (Table, Vec<u8>) {
         (R::TABLE, R::decode(key, text.as_bytes()).unwrap().encode())

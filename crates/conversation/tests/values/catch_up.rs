@@ -8,8 +8,8 @@ use serde_json::json;
 
 use super::tamper;
 
-/// Four members: GENESIS, a POST under the same anchor, a re-anchor at it, a POST under that. Agent 1 asks, agent 0
-/// answers.
+/// A four-member history: GENESIS, a POST under the same anchor, a re-anchor at that POST, and a POST under
+/// the new anchor. Agent 1 sends the catch-up requests, and agent 0 responds.
 struct History {
     conversation: Conversation,
     genesis: VerifiedCertifiedRecord,

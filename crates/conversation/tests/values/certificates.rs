@@ -428,7 +428,7 @@ fn a_remembered_message_gives_the_same_evidence_and_does_not_vouch_for_another()
         assert_eq!(verified.as_ref(), Ok(&evidence));
         assert_eq!(memory.len(), 1);
     }
-    // The same agent id with a different card must miss the cache.
+    // The same agent id with a different agent card must miss the cache.
     let impostors = Conversation::of(
         (0..4)
             .map(|number| Agent::named(number, &format!("other-{number}"), WIRE_VERSION))

@@ -1,10 +1,12 @@
-//! Tests the compact form: it rebuilds exact bytes, and has one encoding for each value.
+//! Tests that the compact form of a message restores the original bytes exactly, and has only one encoding
+//! for each value.
 
 use conclave_conversation::compact::{Problem, pack, unpack};
 use conclave_conversation::test_support::{Conversation, SECOND_VERSION};
 use conclave_conversation::values::*;
 
-/// The five plaintexts of a later post, of the last member. After a re-anchor, its copies carry that certificate.
+/// Returns the five plaintexts that the last member sends for its own post after GENESIS. If `is_reanchored`,
+/// the two copies of the record carry the re-anchor certificate.
 fn plaintexts(group: &Conversation, is_reanchored: bool) -> [Plaintext; 5] {
     let last = group.agents.len() - 1;
     let head = *group.certified_genesis(0, "first").record().hash();

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{at, try_tamper};
 
-/// One of every packet and of every value nested in one, of a conversation of two.
+/// A sample of every kind of packet and of every value nested in a packet, from a two-member conversation.
 struct Samples {
     packets: Vec<DirectPacket>,
     statements: Vec<EvidenceStatement>,
@@ -345,7 +345,7 @@ fn nested(levels: usize) -> Value {
     })
 }
 
-/// A stack half as large as the smallest we run on, a browser's wasm stack.
+/// Half the size of the smallest stack that we run on, which is a browser's wasm stack.
 const SMALL_STACK_BYTES: usize = 512 * 1024;
 
 fn on_a_small_stack(test: fn()) {

@@ -11,7 +11,7 @@ use proptest::prelude::*;
 
 use super::vectors::*;
 
-/// The Registry of the test vectors: RFC 8032, test 1.
+/// Returns the Registry's public key in the test vectors, which is the key from test 1 of RFC 8032.
 fn reference_registry() -> conclave_crypto::key::PublicKey {
     let seed = hex::decode("9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60").unwrap();
     AgentKey::from_seed(seed.try_into().unwrap()).public_key()

@@ -1,4 +1,4 @@
-//! Tests the forms in which outer messages travel, and their hints (decision 0055).
+//! Tests the wire forms of outer messages, and their hints (decision 0055).
 
 use conclave_conversation::binding::{
     FramingError, Hint, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, TopicContent,
@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 
 const PACKED: u8 = 0x80;
 const SHORT: u8 = 0x81;
-/// The sender of all messages here.
+/// The index of the member that sends every message in these tests.
 const SENDER: usize = 1;
 
 fn sign(group: &Conversation, plaintext: &Plaintext, version: WireVersion) -> EncodedSignedMessage {
@@ -55,7 +55,7 @@ fn vote(group: &Conversation) -> Plaintext {
     vote.encoded().clone().into()
 }
 
-/// A message of each kind, with its hint and the first byte of its form.
+/// Returns a message of each kind, with its expected hint and the first byte of its wire form.
 fn samples(group: &Conversation) -> Vec<(Plaintext, Hint, u8)> {
     let genesis = group.certified_genesis(0, "first");
     let first = *genesis.record().hash();
@@ -117,7 +117,8 @@ fn every_member_opens_every_kind_of_message_from_its_form_and_from_the_packed_on
     }
 }
 
-/// If this fails because a plaintext has other compact bytes now, change `LABEL` in `binding/short_form.rs` first.
+/// Pins the bytes of the short wire forms. If this test fails because the compact encoding of a plaintext has
+/// changed, change `LABEL` in `binding/short_form.rs` before updating the digest.
 #[test]
 fn the_short_forms_match_their_recorded_digest() {
     let group = Conversation::new(4);

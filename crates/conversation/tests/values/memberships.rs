@@ -157,7 +157,7 @@ fn members_of_adjacent_versions_found_one_conversation() {
             "the first card's version"
         );
 
-        // Two members post first at once, each with the version its own binary emits.
+        // Both members send a first post concurrently, each in the wire version that its own release writes.
         let actions: Vec<_> = versions
             .into_iter()
             .enumerate()

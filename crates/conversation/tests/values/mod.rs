@@ -36,7 +36,7 @@ fn tamper<V: ClosedValue>(value: &V, change: impl FnOnce(&mut Value)) -> V {
     try_tamper(value, change).expect("still well formed")
 }
 
-/// The member at a JSON pointer.
+/// Returns the value at a JSON pointer. Panics if there is none.
 fn at<'a>(json: &'a mut Value, pointer: &str) -> &'a mut Value {
     json.pointer_mut(pointer)
         .unwrap_or_else(|| panic!("no member {pointer}"))

@@ -1,9 +1,9 @@
 //! Verifies eight records that another implementation wrote.
 //!
-//! They are the file `record-golden.json` of the repository social-harness/moltzap (Apache-2.0), at wire version
-//! 2026.1021.3. The file is not part of this repository. So the test is ignored, and the runner counts it as skipped.
-//! Set [`VARIABLE`] to the absolute path of the file, and `cargo xtask test` runs it. A missing file then fails the test.
-//! `.ci/public-records` downloads the file, and prints that path.
+//! They come from `record-golden.json` in the repository social-harness/moltzap (Apache-2.0), at wire version
+//! 2026.1021.3. That file is not part of this repository, so the test is ignored by default and reported as
+//! skipped. To run it with `cargo xtask test`, set [`VARIABLE`] to the file's absolute path; the test then
+//! fails if the file is missing. `.ci/public-records` downloads the file and prints its path.
 
 use std::{env, fs};
 
@@ -18,7 +18,8 @@ use serde_json::Value;
 
 const VARIABLE: &str = "CONCLAVE_PUBLIC_RECORDS";
 
-/// Name, record hash and action hash. The file has each record twice: action-certified and certified.
+/// The name, record hash and action hash of each expected record. The file contains each record twice:
+/// action-certified and certified.
 const RECORDS: [(&str, &str, &str); 4] = [
     (
         "GENESIS",
@@ -42,7 +43,7 @@ const RECORDS: [(&str, &str, &str); 4] = [
     ),
 ];
 
-/// Verifies one entry of the file. Returns its record, and the bytes that we write for it.
+/// Verifies one entry of the file. Returns its record, and our own encoding of the entry.
 fn verify(form: &Value) -> (VerifiedRecordCore, Vec<u8>) {
     let key = canonical_json::encode(&form["registrySignerPublicKey"]);
     let registry = PublicJwk::from_canonical_bytes(&key).unwrap().public_key();

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::{at, tamper};
 
-/// Four members, a certified GENESIS, a re-anchor at it and a certified POST under that.
+/// A four-member history: a certified GENESIS, a re-anchor at it, and a certified POST under the new anchor.
 struct History {
     conversation: Conversation,
     genesis: VerifiedCertifiedRecord,

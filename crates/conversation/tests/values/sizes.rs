@@ -22,7 +22,7 @@ fn largest_content() -> Content {
     content
 }
 
-/// Seals a plaintext to all 32, and opens and decodes it as the last of them.
+/// Seals a plaintext to all 32 members, and checks that the last member can open and decode it.
 fn travels(conversation: &Conversation, plaintext: &Plaintext) {
     let bytes = plaintext.encode();
     assert!(

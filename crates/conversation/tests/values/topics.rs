@@ -10,7 +10,8 @@ use conclave_crypto::{AgentCard, AgentId, AgentKey};
 use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::Sha256;
 
-/// Agents A and B of the test vectors in `conclave-crypto`, and a third one.
+/// Returns agent A (index 0) or B (index 1) of the test vectors in `conclave-crypto`, or a third agent (index
+/// 2).
 fn vector_agent(index: usize) -> Agent {
     let seeds = [
         "4ccd089b28ff96da9db6c346ec114e0f5b8a319f35aba624da8cf6ed4fb8a6fb",

@@ -1,10 +1,11 @@
 //! Parses canonical JSON with a fixed layout: known literals, separated by strings that need no escapes.
 //!
-//! An agent reads thousands of signed messages, which differ only in a few such strings. Input that matches the layout
-//! is always canonical, so there is no need to parse it into a tree and encode it again.
+//! An agent reads thousands of signed messages, which differ only in a few such strings. Input that matches
+//! the layout is always canonical, so there is no need to parse it into a tree and re-encode it.
 //!
-//! For signed messages and sealed bodies this replaces `serde_json` and the check by encoding again. A signed message of
-//! 1 KB takes 6.1 µs here and 11.2 µs with derived types (native release build).
+//! For signed messages and sealed bodies, this parser replaces both `serde_json` and the re-encoding check.
+//! Parsing a 1 KB signed message takes 6.1 µs here, against 11.2 µs with derived types (native release
+//! build).
 
 /// A cursor that matches the input against the expected layout.
 #[derive(Clone)]
@@ -30,7 +31,7 @@ impl<'a> LayoutParser<'a> {
         LayoutError { offset: self.at }
     }
 
-    /// Consumes `literal`, which must come next.
+    /// Consumes `literal`, or fails if the remaining input does not start with it.
     pub(crate) fn literal(&mut self, literal: &str) -> Result<(), LayoutError> {
         if !self.bytes[self.at..].starts_with(literal.as_bytes()) {
             return Err(self.error());
@@ -39,7 +40,8 @@ impl<'a> LayoutParser<'a> {
         Ok(())
     }
 
-    /// Consumes `literal`, which ends with an opening quote, then a string without escapes and its closing quote.
+    /// Consumes `literal`, which must end with an opening quote, followed by a string without escapes and its
+    /// closing quote. Returns the string's contents.
     pub(crate) fn text(&mut self, literal: &str) -> Result<&'a str, LayoutError> {
         self.literal(literal)?;
         let rest = &self.bytes[self.at..];
@@ -51,7 +53,8 @@ impl<'a> LayoutParser<'a> {
         Ok(text)
     }
 
-    /// Reads a text as [`Self::text`] does, and converts it. If `convert` fails, the error points at the text.
+    /// Reads a string as [`Self::text`] does, and converts it with `convert`. If the conversion fails, the
+    /// error's offset is the start of the string.
     pub(crate) fn value<T, E>(
         &mut self,
         literal: &str,

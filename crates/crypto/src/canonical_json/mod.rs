@@ -1,8 +1,9 @@
 //! Canonical JSON (RFC 8785, JCS): each value has one encoding, and `decode` rejects all others.
 //!
-//! `serde_jcs` encodes: it sorts members in UTF-16 order and prints numbers as ECMAScript prints doubles. Strict decoding
-//! is ours: [`decode`] encodes the parsed value again and compares the bytes. That one check rejects duplicate names,
-//! whitespace, `1.0` and integers that a double cannot represent.
+//! Encoding uses `serde_jcs`, which sorts members in UTF-16 order and prints numbers as ECMAScript prints
+//! doubles. Strict decoding is implemented here: [`decode`] re-encodes the parsed value and compares the
+//! bytes. That one check rejects duplicate names, whitespace, `1.0` and integers that a double cannot
+//! represent.
 
 mod layout_parser;
 mod tree;
@@ -12,28 +13,29 @@ pub use self::tree::from_tree;
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-/// Maximum nesting depth of this layer's artifacts. The root container counts as one level, a scalar as none.
+/// The maximum nesting depth of identity artifacts, such as agent cards. The root container counts as one
+/// level, and scalars do not count.
 pub const DEPTH_MAX_IDENTITY: usize = 16;
 
-/// The greatest depth any caller may allow. Parsing and printing recurse by level, and this many levels fit the
-/// smallest stack we run on (a browser's wasm stack) many times over.
+/// The highest nesting limit that any caller can set. Parsing and printing recurse once per level, and this
+/// many levels fit comfortably in the smallest stack that we run on (a browser's wasm stack).
 pub const DEPTH_MAX_CEILING: usize = 120;
 
-/// A longer input with the wrong schema is not encoded again only to choose its error. Encoding costs up to 800
-/// instructions a byte, and a stranger chooses the input.
+/// The maximum size of an input with the wrong schema that is re-encoded just to choose the most precise
+/// error. Encoding costs up to 800 instructions per byte, and the input is untrusted.
 const EXPLAINED_BYTES_MAX: usize = 8 * 1024;
 
 /// Size and depth limits, checked before parsing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Maximum bytes of the whole text.
+    /// The maximum size of the whole input, in bytes.
     pub bytes_max: usize,
-    /// Maximum nesting depth, capped at [`DEPTH_MAX_CEILING`].
+    /// The maximum nesting depth, capped at [`DEPTH_MAX_CEILING`].
     pub depth_max: usize,
 }
 
 impl Limits {
-    /// Returns the limits for an identity artifact of at most `bytes_max` bytes.
+    /// Returns the limits for an identity artifact, such as an agent card, of at most `bytes_max` bytes.
     pub const fn identity(bytes_max: usize) -> Self {
         Self {
             bytes_max,
@@ -44,14 +46,16 @@ impl Limits {
 
 /// Encodes `value` as canonical JSON.
 ///
-/// Do not give `T` a float field, or two members of one name. `serde_jcs` reports neither mistake: inside a container it
-/// writes NaN and infinity as `null`, and it keeps only the last of the two members. A [`serde_json::Value`] can contain
-/// neither. Encoding recurses for each level, so the caller must limit the depth.
+/// `T` must not have a float field, or two members with the same name. `serde_jcs` reports neither mistake:
+/// inside a container it writes NaN and infinity as `null`, and it keeps only the last of two duplicate
+/// members. A [`serde_json::Value`] can contain neither. Encoding recurses once per level, so the caller must
+/// limit the depth.
 ///
 /// # Panics
 ///
-/// If `value` has no JSON form: it is a non-finite number, a map's key cannot be written as a string, or `Serialize` fails.
-/// Our types have none of these; use [`try_encode`] for a type that might.
+/// Panics if `value` cannot be represented as JSON: it is a non-finite number, a map key cannot be written as
+/// a string, or `Serialize` fails. None of these applies to our own types; use [`try_encode`] for a type that
+/// might fail.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     try_encode(value).expect("the value has a JSON form")
 }
@@ -60,46 +64,48 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 ///
 /// # Errors
 ///
-/// [`CanonicalJsonError::NoJsonForm`] where [`encode`] panics.
+/// Returns [`CanonicalJsonError::NoJsonForm`] in the cases where [`encode`] panics.
 pub fn try_encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, CanonicalJsonError> {
     serde_jcs::to_vec(value).map_err(no_json_form)
 }
 
-// Not a closure, which would be compiled again for each `T`.
+// A function rather than a closure, because a closure would be monomorphised for each `T`.
 fn no_json_form(error: serde_json::Error) -> CanonicalJsonError {
     CanonicalJsonError::NoJsonForm {
         message: error.to_string(),
     }
 }
 
-/// Reads JSON in any spelling, such as a stored row or an argument from the host. Use [`decode`] for bytes from other
-/// agents.
+/// Parses JSON that need not be canonical, such as a stored row or an argument from the host application. Use
+/// [`decode`] for bytes from other agents.
 ///
 /// # Errors
 ///
-/// The bytes are not exactly one JSON value of type `T`, or the value has 128 levels or more.
+/// Fails if the bytes are not exactly one JSON value of type `T`, or if the value is nested 128 or more
+/// levels deep.
 pub fn read<'de, T: Deserialize<'de>>(bytes: &'de [u8]) -> serde_json::Result<T> {
     serde_json::from_slice(bytes)
 }
 
-/// As [`read`], for a struct. Serde alone would also read it from an array of its fields.
+/// Parses a struct like [`read`], but only from a JSON object. Serde on its own would also accept an array of
+/// the struct's fields.
 ///
 /// # Errors
 ///
-/// As [`read`], or the outermost value is not an object.
+/// Fails in the same cases as [`read`], or if the outermost value is not an object.
 pub fn read_object<T: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<T> {
     from_tree(read(bytes)?)
 }
 
 /// Decodes canonical JSON, and rejects any other encoding.
 ///
-/// `T` must keep all the input's data, or the re-encoded bytes differ and decoding fails. So unknown members are
-/// rejected even without `deny_unknown_fields`.
+/// `T` must preserve all of the input's data, or the re-encoded bytes differ and decoding fails. As a result,
+/// unknown members are rejected even without `deny_unknown_fields`.
 ///
 /// # Errors
 ///
-/// The first check that fails. Depth and surrogates are checked before parsing. Input that
-/// nests too deeply is reported as such, even if it is not JSON.
+/// Returns the first check that fails. Depth and surrogates are checked before parsing, so input that nests
+/// too deeply is reported as such even if it is not JSON.
 pub fn decode<T: DeserializeOwned + Serialize>(
     bytes: &[u8],
     limits: Limits,
@@ -123,7 +129,8 @@ pub fn decode<T: DeserializeOwned + Serialize>(
     }
 }
 
-/// Classifies a parse failure in this order: not JSON, then not canonical (if it is short), then wrong schema.
+/// Classifies a parse failure, checking in this order: invalid JSON, non-canonical encoding (only for short
+/// input), wrong schema.
 fn explain(bytes: &[u8], typed: &serde_json::Error) -> CanonicalJsonError {
     match read::<serde_json::Value>(bytes) {
         Err(error) => CanonicalJsonError::NotJson {
@@ -154,10 +161,10 @@ fn compare(bytes: &[u8], canonical: &[u8]) -> Result<(), CanonicalJsonError> {
     Err(CanonicalJsonError::NotCanonical { offset })
 }
 
-/// Checks the depth and finds lone surrogates, without recursion, before the recursive parser runs.
+/// Checks the nesting depth and rejects lone surrogates, without recursion, before the recursive parser runs.
 ///
-/// In valid JSON, the brackets outside strings give the exact depth. On invalid JSON, the parser fails at a depth no
-/// greater than the one counted here.
+/// In valid JSON, the brackets outside strings give the exact depth. On invalid JSON, the parser fails at a
+/// depth no greater than the one counted here.
 fn scan(text: &str, depth_max: usize) -> Result<(), CanonicalJsonError> {
     let bytes = text.as_bytes();
     let mut depth = 0_usize;
@@ -184,7 +191,7 @@ fn scan(text: &str, depth_max: usize) -> Result<(), CanonicalJsonError> {
     Ok(())
 }
 
-/// Returns the byte length of the escape at `offset`. A surrogate pair counts as one escape.
+/// Returns the length in bytes of the escape sequence at `offset`. A surrogate pair counts as one sequence.
 fn escape_length(bytes: &[u8], offset: usize) -> Result<usize, CanonicalJsonError> {
     match unicode_escape(bytes, offset) {
         None => Ok(2),
@@ -197,7 +204,8 @@ fn escape_length(bytes: &[u8], offset: usize) -> Result<usize, CanonicalJsonErro
     }
 }
 
-/// The code unit of a well-formed `\uXXXX` at `offset`.
+/// Returns the UTF-16 code unit of the `\uXXXX` escape at `offset`, or `None` if there is no well-formed
+/// escape there.
 fn unicode_escape(bytes: &[u8], offset: usize) -> Option<u16> {
     let digits = bytes.get(offset..)?.strip_prefix(b"\\u")?.get(..4)?;
     digits.iter().try_fold(0_u16, |unit, digit| {
@@ -206,59 +214,60 @@ fn unicode_escape(bytes: &[u8], offset: usize) -> Option<u16> {
     })
 }
 
-/// Why canonical decoding or encoding failed. Offsets are in bytes from the start.
+/// The reason why canonical JSON decoding or encoding failed. Offsets are in bytes from the start of the
+/// input.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CanonicalJsonError {
     /// The input exceeds the size limit and was not parsed.
     #[error("{bytes} bytes of JSON, at most {bytes_max} are allowed")]
     TooLong {
-        /// The actual size.
+        /// The size of the input, in bytes.
         bytes: usize,
-        /// The limit.
+        /// The maximum allowed size, in bytes.
         bytes_max: usize,
     },
-    /// Not UTF-8.
+    /// The input is not valid UTF-8.
     #[error("not UTF-8 from byte {offset}")]
     NotUtf8 {
-        /// The first invalid byte.
+        /// The offset of the first invalid byte.
         offset: usize,
     },
-    /// More container levels than allowed.
+    /// The input nests arrays or objects more deeply than allowed.
     #[error("more than {depth_max} levels of containers at byte {offset}")]
     TooDeep {
-        /// Levels allowed.
+        /// The maximum allowed nesting depth.
         depth_max: usize,
-        /// The bracket that exceeds the limit.
+        /// The offset of the opening bracket that exceeds the limit.
         offset: usize,
     },
-    /// An escaped surrogate without its other half.
+    /// The input contains an escaped UTF-16 surrogate that is not part of a pair.
     #[error("a surrogate without its pair at byte {offset}")]
     LoneSurrogate {
-        /// Where the escape starts.
+        /// The offset at which the escape sequence starts.
         offset: usize,
     },
-    /// Not exactly one JSON value, or a number outside the range of a double.
+    /// The input is not exactly one JSON value, or contains a number outside the range of a double.
     #[error("not one JSON value: {message}")]
     NotJson {
         /// The parser's error message, with the location.
         message: String,
     },
-    /// Valid JSON that is not canonical, or has data that the target type drops.
+    /// The input is valid JSON, but is not canonical or contains data that the target type drops.
     #[error("not the canonical spelling from byte {offset}")]
     NotCanonical {
-        /// The first byte that differs.
+        /// The offset of the first byte that differs from the canonical encoding.
         offset: usize,
     },
-    /// Canonical JSON that does not match the target type.
+    /// The input is valid JSON, but does not match the target type.
     #[error("not the expected value: {message}")]
     Schema {
-        /// Which member is wrong, and where.
+        /// A description of which member is wrong, and where.
         message: String,
     },
     /// The value cannot be encoded as JSON.
     #[error("no JSON form: {message}")]
     NoJsonForm {
-        /// The reason.
+        /// The serialiser's error message.
         message: String,
     },
 }

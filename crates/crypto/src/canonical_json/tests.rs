@@ -222,7 +222,7 @@ fn a_struct_written_as_an_array_or_with_a_member_twice_is_refused() {
     assert!(decode::<Open>(br#"{"name":"a","name":"a"}"#, LIMITS).is_err());
 }
 
-// Fails if a dependency turns on serde_json's `raw_value` or `arbitrary_precision`.
+// Fails if a dependency enables serde_json's `raw_value` or `arbitrary_precision` feature.
 #[test]
 fn no_member_name_has_a_special_meaning() {
     for name in ["$serde_json::private::RawValue", "$serde_json::private::Number"] {
@@ -250,7 +250,7 @@ fn a_value_without_a_json_form_is_an_error_of_try_encode() {
     )]))));
 }
 
-// `serde_jcs` would write such a number as `null`, so it must never get one.
+// `serde_jcs` would write a non-finite number as `null`, so the parser must never produce one.
 #[test]
 fn no_spelling_is_read_as_a_number_that_is_not_finite() {
     for text in [
@@ -263,7 +263,7 @@ fn no_spelling_is_read_as_a_number_that_is_not_finite() {
     }
 }
 
-/// An object that serializes its members in the given order.
+/// An object that serialises its members in the given order.
 #[derive(Debug)]
 struct Members(Vec<(String, u8)>);
 
@@ -292,7 +292,8 @@ fn json() -> impl Strategy<Value = Value> {
     })
 }
 
-/// Members in any order, with names that UTF-8 and UTF-16 order differently and names that need escapes.
+/// Generates object members in any order, including names that sort differently in UTF-8 and UTF-16 and names
+/// that need escaping.
 fn members() -> impl Strategy<Value = Vec<(String, u8)>> {
     let letter = proptest::sample::select(vec![
         'a',
@@ -325,7 +326,8 @@ proptest! {
     fn members_are_put_in_order_whatever_order_they_come_in(members in members()) {
         let mut sorted = members.clone();
         sorted.sort_by(|(one, _), (other, _)| one.encode_utf16().cmp(other.encode_utf16()));
-        // `serde_json` writes the members in the order in which it gets them.
+        // `serde_json` writes the members in the order given, so it serves as the reference for the sorted
+        // output.
         prop_assert_eq!(encode(&Members(members)), serde_json::to_vec(&Members(sorted)).unwrap());
     }
 

@@ -1,7 +1,7 @@
-//! A serde `Deserializer` over a parsed JSON tree, which reads a struct only from an object.
+//! A serde `Deserializer` over a parsed JSON tree that deserialises structs only from objects.
 //!
-//! `serde_json` also reads a struct from an array of its fields. No format of ours allows that, and the code for it
-//! would be compiled into the client once for each struct (decision 0043).
+//! `serde_json` also accepts an array of fields for a struct. None of our formats allows that, and the code
+//! to support it would be compiled into the client once per struct (decision 0043).
 
 use serde::de::{
     DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor,
@@ -9,11 +9,12 @@ use serde::de::{
 };
 use serde_json::{Error, Map, Value};
 
-/// Reads a `T` from `value`.
+/// Deserialises a `T` from `value`.
 ///
 /// # Errors
 ///
-/// `value` is not a `T`. An array in the place of a struct is an error at any depth outside an enum.
+/// Fails if `value` is not a valid `T`. An array in place of a struct is an error at any depth, except inside
+/// an enum.
 pub fn from_tree<T: DeserializeOwned>(value: Value) -> Result<T, Error> {
     T::deserialize(TreeDeserializer(value))
 }
@@ -36,12 +37,13 @@ fn visit_items<'de, V: Visitor<'de>>(items: Vec<Value>, visitor: V) -> Result<V:
     SeqDeserializer::new(items.into_iter().map(TreeDeserializer)).deserialize_any(visitor)
 }
 
-// A named function: a closure in a generic function would be a new type, and so new code, for each visitor.
+// This is a named function because a closure inside a generic function would be a distinct type, and so
+// generate more code, for each visitor.
 fn member((name, value): (String, Value)) -> (String, TreeDeserializer) {
     (name, TreeDeserializer(value))
 }
 
-/// Leaves the methods for values without members to `serde_json`.
+/// Forwards the listed `Deserializer` methods, which handle scalar values, to `serde_json`.
 macro_rules! scalars {
     ($($method:ident)+) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {

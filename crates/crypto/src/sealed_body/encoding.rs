@@ -51,12 +51,13 @@ impl Protected {
         &self.bindings
     }
 
-    /// The base64url text, which is also what GCM authenticates.
+    /// Returns the header in base64url, which is also GCM's additional authenticated data.
     pub(super) fn text(&self) -> &str {
         &self.text
     }
 
-    /// Reads a header and its ephemeral key, if it has one. Accepts only the spelling that [`header_json`] writes.
+    /// Parses a header and returns it with its ephemeral key, if any. Accepts only the exact encoding that
+    /// [`header_json`] produces.
     fn parse(text: &str) -> Result<(Self, Option<[u8; 32]>), LayoutError> {
         let json = base64url::decode(text).map_err(|_| LayoutError { offset: 0 })?;
         let member = |name: &str| format!(r#","{name}":""#);
@@ -109,7 +110,8 @@ pub(super) struct EncodedSealedBody {
 }
 
 impl EncodedSealedBody {
-    /// Encodes canonical JSON from a template: nothing needs escaping, and the members are sorted.
+    /// Encodes the body as canonical JSON. A fixed template with sorted members is enough, because nothing
+    /// needs escaping.
     pub(super) fn to_canonical_bytes(&self) -> Vec<u8> {
         let sole = self.entries.len() == 1;
         let entries: Vec<String> = self.entries.iter().map(|entry| entry_json(entry, sole)).collect();
@@ -137,7 +139,8 @@ impl EncodedSealedBody {
         let (protected, header_key) = parser.value(r#","protected":""#, Protected::parse)?;
         parser.literal(r#","recipients":["#)?;
         let mut entries = vec![parse_entry(&mut parser, header_key)?];
-        // A key in the header means exactly one recipient. Without it there are at least two.
+        // An ephemeral key in the header means that there is exactly one recipient. Otherwise there are at
+        // least two.
         if header_key.is_none() {
             parser.literal(",")?;
             entries.push(parse_entry(&mut parser, None)?);
@@ -182,8 +185,8 @@ fn parse_entry(parser: &mut LayoutParser<'_>, header_key: Option<[u8; 32]>) -> R
     })
 }
 
-/// Returns a sealed body's length without the ciphertext. All other parts have fixed lengths, so this measures a body
-/// filled with zeros.
+/// Returns a sealed body's length without the ciphertext. All other parts have fixed lengths, so this
+/// measures a body filled with zeros.
 pub(super) fn length_beside_ciphertext(recipients: usize) -> usize {
     let blank = Entry {
         encrypted_key: [0; WRAPPED_KEY_LENGTH],

@@ -1,4 +1,5 @@
-//! Wraps the content key with a shared secret: Concat KDF (RFC 7518 section 4.6), then AES key wrap (RFC 3394).
+//! Wraps the content key with a shared secret: Concat KDF (RFC 7518 section 4.6), then AES key wrap (RFC
+//! 3394).
 
 use aes_kw::{KeyInit, KwAes256};
 use sha2::{Digest, Sha256};
@@ -7,10 +8,11 @@ use zeroize::Zeroizing;
 /// The key management algorithm's name, which is an input to the key derivation.
 pub(super) const ALGORITHM: &str = "ECDH-ES+A256KW";
 
-/// Bytes of a wrapped content key.
+/// The length of a wrapped content key, in bytes.
 pub(super) const WRAPPED_KEY_LENGTH: usize = 40;
 
-/// Derives the key-wrapping key from a shared secret: one round, empty party information, 256 bits.
+/// Derives the 256-bit key-wrapping key from a shared secret, using one round of Concat KDF with empty party
+/// information.
 pub(super) fn key_encryption_key(shared: &[u8; 32]) -> Zeroizing<[u8; 32]> {
     const ROUND: [u8; 4] = 1_u32.to_be_bytes();
     const ALGORITHM_LENGTH: [u8; 4] = (ALGORITHM.len() as u32).to_be_bytes();

@@ -1,9 +1,9 @@
-//! Encrypts a message's body to its recipients and binds it to the sender and message id. Start
-//! at `seal` and `open`.
+//! Encrypts a message's body to its recipients and binds it to the sender and message id. Start at `seal` and
+//! `open`.
 //!
-//! The format is a General JWE (RFC 7516) with `ECDH-ES+A256KW` over X25519 and `A256GCM`. GCM does not commit to its
-//! key, so the protected header contains a SHA-256 commitment to the salted plaintext. All recipients that can open a
-//! body therefore read the same bytes.
+//! The format is a General JWE (RFC 7516) with `ECDH-ES+A256KW` over X25519 and `A256GCM`. GCM does not
+//! commit to its key, so the protected header contains a SHA-256 commitment to the salted plaintext. All
+//! recipients that can open a body therefore read the same bytes.
 
 mod encoding;
 mod key_wrap;
@@ -24,16 +24,17 @@ use sha2::{Digest, Sha256};
 use std::{borrow::Borrow, fmt, rc::Rc};
 use zeroize::Zeroizing;
 
-/// Random bytes before the plaintext, so that the commitment reveals nothing.
+/// The number of random bytes prepended to the plaintext, so that the commitment reveals nothing about it.
 const SALT_LENGTH: usize = 32;
 
-/// Sealing failed: there are no, too many or duplicate recipients, a key is not a curve point, or the body would be too
-/// long.
+/// The error returned when sealing fails: the recipient list is empty, too long or contains duplicates, a key
+/// is not a curve point, or the body would be too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the body cannot be sealed")]
 pub struct SealedBodySealingError;
 
-/// The body cannot be opened. No reason is given, and the body must never be used as plaintext instead.
+/// The error returned when a sealed body cannot be decrypted. It gives no reason, and the caller must never
+/// fall back to treating the body as plaintext.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the sealed body does not open")]
 pub struct SealedBodyOpeningError;
@@ -44,7 +45,7 @@ pub fn sealed_length(plaintext_length: usize, recipients: usize) -> usize {
         + encoding::length_beside_ciphertext(recipients)
 }
 
-/// The longest plaintext whose sealed body fits [`BODY_BYTES_MAX`].
+/// Returns the maximum plaintext length, in bytes, whose sealed body fits in [`BODY_BYTES_MAX`].
 pub fn plaintext_length_max(recipients: usize) -> usize {
     let characters = BODY_BYTES_MAX.saturating_sub(encoding::length_beside_ciphertext(recipients));
     (characters * 3 / 4).saturating_sub(SALT_LENGTH)
@@ -52,13 +53,13 @@ pub fn plaintext_length_max(recipients: usize) -> usize {
 
 /// Seals `plaintext` to `recipients` (in any order) as the body of `sender`'s message `message_id`.
 ///
-/// Reads random bytes in this order: the salt (32 bytes), the content key (32), the initialisation vector (12), and one
-/// ephemeral secret (32) per recipient.
+/// Reads random bytes in this order: the salt (32 bytes), the content key (32), the initialisation vector
+/// (12), and one ephemeral secret (32) per recipient.
 ///
 /// # Errors
 ///
-/// Fails if there are 0, duplicate or more than [`RECIPIENTS_MAX`] recipients, a recipient's key is not a curve point,
-/// or `plaintext` is longer than [`plaintext_length_max`].
+/// Fails if there are 0, duplicate or more than [`RECIPIENTS_MAX`] recipients, a recipient's key is not a
+/// curve point, or `plaintext` is longer than [`plaintext_length_max`].
 pub fn seal<C: Borrow<AgentCard>>(
     plaintext: &[u8],
     recipients: &[C],
@@ -69,7 +70,7 @@ pub fn seal<C: Borrow<AgentCard>>(
     Seal::draw(recipients, randomness)?.body(plaintext, sender, message_id)
 }
 
-/// Wraps the content key for each recipient, under a new ephemeral key.
+/// Wraps the content key for each recipient, using a fresh ephemeral key each time.
 fn wrap_for(
     recipients: Vec<&AgentCard>,
     content_key: &[u8; 32],
@@ -92,19 +93,19 @@ fn wrap_for(
     Ok(entries)
 }
 
-/// Reverses [`wrap_for`] for one recipient.
+/// Recovers the content key from one recipient's entry, reversing [`wrap_for`].
 fn unwrap_entry(entry: &Entry, key: &AgentKey) -> Result<Zeroizing<[u8; 32]>, SealedBodyOpeningError> {
     x25519::shared_secret(&key.x25519_secret(), &entry.ephemeral_key)
         .and_then(|shared| key_wrap::unwrap(&key_wrap::key_encryption_key(&shared), &entry.encrypted_key))
         .ok_or(SealedBodyOpeningError)
 }
 
-/// Decrypts `message`'s body as the agent of `local_card`.
+/// Decrypts the body of `message` as the agent identified by `local_card`.
 ///
 /// # Errors
 ///
-/// Fails if `local_key` does not match the card, the agent is not a recipient, or the body is not sealed to it for this
-/// sender and message in exactly the format of [`seal`].
+/// Fails if `local_key` does not match the card, the agent is not a recipient, or the body was not sealed to
+/// the agent for this sender and message id in exactly the format that [`seal`] produces.
 pub fn open(
     local_card: &AgentCard,
     local_key: &AgentKey,
@@ -113,9 +114,10 @@ pub fn open(
     Ok(Seal::open(local_card, local_key, message)?.1)
 }
 
-/// All that is random in a sealed body. With the plaintext, the sender and the message id, it determines the body.
+/// The random components of a sealed body. Together with the plaintext, sender and message id, they fully
+/// determine the body.
 ///
-/// It contains the content key, so it is as secret as the plaintext.
+/// A seal contains the content key, so it must be kept as secret as the plaintext.
 #[derive(Clone)]
 pub struct Seal {
     salt: Zeroizing<[u8; SALT_LENGTH]>,
@@ -131,11 +133,11 @@ impl fmt::Debug for Seal {
 }
 
 impl Seal {
-    /// Makes the seal for one new message. Reads random bytes as [`seal`] does.
+    /// Generates a fresh seal for a single message. Reads random bytes in the same order as [`seal`].
     ///
     /// # Errors
     ///
-    /// As [`seal`], for the recipients.
+    /// Fails if the recipients are invalid, as described for [`seal`].
     pub fn draw<C: Borrow<AgentCard>>(
         recipients: &[C],
         randomness: &mut (impl Randomness + ?Sized),
@@ -158,7 +160,8 @@ impl Seal {
 
     /// Encrypts `plaintext` as the body of `sender`'s message `message_id`.
     ///
-    /// Never disclose two different bodies of one seal: they share GCM's key and initialisation vector.
+    /// Never disclose two different bodies created from the same seal, because they would share a GCM key and
+    /// initialisation vector.
     ///
     /// # Errors
     ///
@@ -199,11 +202,11 @@ impl Seal {
             .ok_or(SealedBodySealingError)
     }
 
-    /// Like [`open`], but also returns the message's seal.
+    /// Decrypts the body of `message` like [`open`], and also returns its seal.
     ///
     /// # Errors
     ///
-    /// As [`open`].
+    /// Fails under the same conditions as [`open`].
     pub fn open(
         local_card: &AgentCard,
         local_key: &AgentKey,

@@ -1,12 +1,13 @@
-//! Writes a [`Seal`] as bytes, together with a summary from which the recipients can compute the plaintext (decision 0055).
+//! The short form: a compact encoding of a [`Seal`] plus a summary from which the recipients can reconstruct
+//! the plaintext (decision 0055). It consists of:
 //!
-//! | bytes | content |
-//! | - | - |
-//! | 12 | the initialisation vector |
-//! | 72 for each recipient | its ephemeral key (32) and its wrapped content key (40) |
-//! | 32 + n + 16 | the salt and the summary, under ChaCha20-Poly1305 with nonce 0 and the key HKDF(content key, label) |
+//! - the initialisation vector (12 bytes)
+//! - for each recipient, the ephemeral key (32 bytes) and the wrapped content key (40 bytes)
+//! - the salt and the summary (32 + n + 16 bytes), encrypted with ChaCha20-Poly1305 using nonce 0 and the key
+//!   HKDF(content key, label)
 //!
-//! Nothing here proves who wrote the bytes, or that all recipients read the same. Only the signature over the rebuilt body does.
+//! The short form does not prove who wrote it, or that all recipients read the same content. Only the
+//! signature over the rebuilt body does.
 
 use super::{
     SALT_LENGTH, Seal, SealedBodyOpeningError, encoding::Entry, key_wrap::WRAPPED_KEY_LENGTH, unwrap_entry,
@@ -19,16 +20,20 @@ use zeroize::Zeroizing;
 const IV_LENGTH: usize = 12;
 const ENTRY_LENGTH: usize = 32 + WRAPPED_KEY_LENGTH;
 const TAG_LENGTH: usize = 16;
-/// Each key encrypts one summary.
+/// The nonce for encrypting a summary. A constant is safe because each key encrypts only one summary.
 const NONCE: [u8; 12] = [0; 12];
 
 impl Seal {
-    /// The bytes of a short form besides its summary.
+    /// Returns the length in bytes of a seal's short form (its compact encoding), excluding the summary.
     pub const fn short_form_length(recipients: usize) -> usize {
         IV_LENGTH + recipients * ENTRY_LENGTH + SALT_LENGTH + TAG_LENGTH
     }
 
-    /// Writes the short form. Never disclose two different summaries under one seal and `label`: they share a key and a nonce.
+    /// Encodes this seal compactly, together with an encrypted `summary` from which the recipients can
+    /// reconstruct the plaintext.
+    ///
+    /// Never disclose two different summaries under the same seal and `label`, because they would share a key
+    /// and a nonce.
     pub fn to_short_form(&self, label: &[u8], summary: &[u8]) -> Vec<u8> {
         let mut form = Vec::with_capacity(Self::short_form_length(self.entries.len()) + summary.len());
         form.extend_from_slice(&self.iv);
@@ -45,11 +50,12 @@ impl Seal {
         form
     }
 
-    /// Reads a short form as the recipient at index `position` of `recipients`. Returns the seal and the summary, both unverified.
+    /// Decodes a seal's short form (its compact encoding) as the recipient at index `position` out of
+    /// `recipients`. Returns the seal and the summary, both unverified.
     ///
     /// # Errors
     ///
-    /// Fails if the bytes are too few, or were not made for this key, position and `label`.
+    /// Fails if `form` is truncated, or was not created for this key, position and `label`.
     pub fn from_short_form(
         form: &[u8],
         label: &[u8],

@@ -13,7 +13,7 @@ use std::{fmt::Display, str::FromStr};
 
 use super::{BODY_BYTES_MAX, RECIPIENTS_MAX};
 
-/// The artifact's name in error messages.
+/// The name used for a signed message in error messages.
 pub(super) const WHAT: &str = "signed message";
 
 /// The fields of a message's payload.
@@ -28,7 +28,8 @@ pub(super) struct MessageClaims {
 }
 
 impl MessageClaims {
-    /// The claims of a message from the owner of `card`, or `None` if the recipients or the body are out of bounds.
+    /// Creates the claims for a message sent by the agent of `card`. Returns `None` if the recipients are not
+    /// strictly ascending, or if their number or the body length is out of bounds.
     pub(super) fn new(
         card: &AgentCard,
         recipients: Vec<AgentId>,
@@ -49,7 +50,8 @@ impl MessageClaims {
         })
     }
 
-    /// Encodes canonical JSON from a template: nothing needs escaping, and the members are sorted.
+    /// Encodes the claims as canonical JSON. A fixed template with sorted members is enough, because nothing
+    /// needs escaping.
     pub(super) fn to_canonical_text(&self) -> String {
         let recipients: Vec<String> = self.recipients.iter().map(ToString::to_string).collect();
         format!(
@@ -137,7 +139,7 @@ fn at(member: &str, problem: &dyn Display) -> SchemaError {
     member_error(WHAT, member, problem)
 }
 
-/// Whether the recipients are sorted and distinct.
+/// Returns whether the recipients are sorted and distinct.
 fn is_ascending(recipients: &[AgentId]) -> bool {
     recipients.is_sorted_by(|earlier, later| earlier < later)
 }
@@ -162,7 +164,8 @@ mod tests {
         }
     }
 
-    /// Encodes with the general canonical JSON encoder, the reference for these tests.
+    /// Encodes `claims` with the general-purpose canonical JSON encoder, which these tests use as the
+    /// reference implementation.
     fn encoded(claims: &MessageClaims) -> Vec<u8> {
         canonical_json::encode(&json!({
             "agentCardDigest": claims.agent_card_digest,

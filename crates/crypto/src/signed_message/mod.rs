@@ -1,7 +1,7 @@
 //! Signs and verifies messages: opaque bytes from one agent to up to 128 recipients.
 //!
-//! An [`EncodedSignedMessage`] is well formed but unverified. [`EncodedSignedMessage::verify`] checks it against the
-//! sender's verified card and returns a [`SignedMessage`].
+//! An [`EncodedSignedMessage`] is well formed but unverified. [`EncodedSignedMessage::verify`] checks it
+//! against the sender's verified card and returns a [`SignedMessage`].
 
 mod claims;
 
@@ -21,18 +21,20 @@ use std::sync::{Arc, OnceLock};
 
 use self::claims::{MessageClaims, WHAT};
 
-/// The longest body, in bytes.
+/// The maximum length of a message body, in bytes.
 pub const BODY_BYTES_MAX: usize = 262_144;
 
-/// Maximum recipients of one message. The minimum is one.
+/// The maximum number of recipients of a message. The minimum is one.
 pub const RECIPIENTS_MAX: usize = 128;
 
-/// Maximum bytes of an encoded signed message, with the longest body and the most recipients.
+/// The maximum length in bytes of an encoded signed message, reached with the longest body and the most
+/// recipients.
 pub const SIGNED_MESSAGE_BYTES_MAX: usize = 471_676;
 
-/// A well-formed message whose signature is not verified yet.
+/// A well-formed message whose signature has not been verified yet.
 ///
-/// It is immutable and clones share their data, because certificates, rows and caches use the same evidence.
+/// The message is immutable and clones share their data, because the same evidence is held by certificates,
+/// rows and caches.
 #[derive(Clone, Debug)]
 pub struct EncodedSignedMessage(Arc<Parts>);
 
@@ -40,9 +42,9 @@ pub struct EncodedSignedMessage(Arc<Parts>);
 struct Parts {
     jws: EncodedJws,
     claims: MessageClaims,
-    /// Computed on first use.
+    /// The SHA-256 of the canonical JWS, computed on first use.
     digest: OnceLock<SignedMessageDigest>,
-    /// A key with which the signature is known to verify.
+    /// A key under which the signature is known to verify, cached to avoid repeating the verification.
     verified_under: OnceLock<PublicKey>,
 }
 
@@ -72,7 +74,7 @@ impl EncodedSignedMessage {
         })
     }
 
-    /// Whether the signature verifies with `key`. Only success is cached.
+    /// Returns whether the signature verifies under `key`. Only a successful result is cached.
     fn is_signed_by(&self, key: PublicKey) -> bool {
         if self.0.verified_under.get() == Some(&key) {
             return true;
@@ -85,11 +87,11 @@ impl EncodedSignedMessage {
         is_signed
     }
 
-    /// Decodes a message.
+    /// Decodes a message without verifying its signature.
     ///
     /// # Errors
     ///
-    /// Fails unless the bytes are the canonical JSON of exactly one message.
+    /// Fails unless `bytes` is the canonical JSON of exactly one message.
     pub fn from_canonical_bytes(bytes: &[u8]) -> Result<Self, CanonicalJsonError> {
         if bytes.len() <= SIGNED_MESSAGE_BYTES_MAX
             && let Ok(texts) = JwsTexts::of_canonical_bytes(bytes)
@@ -98,14 +100,15 @@ impl EncodedSignedMessage {
                 message: error.to_string(),
             });
         }
-        // The fast parser failed. The general decoder gives a more precise error.
+        // The fast parser failed, so fall back to the general decoder for a more precise error.
         canonical_json::decode(bytes, Limits::identity(SIGNED_MESSAGE_BYTES_MAX))
     }
 
-    /// Rebuilds the message that [`SignedMessage::sign`] makes of these parts, around a signature that is not verified.
+    /// Rebuilds the message that [`SignedMessage::sign`] would produce from these parts, using the given
+    /// `signature` without verifying it.
     ///
-    /// Returns `None` if the signature is malformed, the body is longer than [`BODY_BYTES_MAX`], or the recipients are not 1 to
-    /// [`RECIPIENTS_MAX`] in strictly ascending order.
+    /// Returns `None` if the signature is malformed, the body is longer than [`BODY_BYTES_MAX`], or
+    /// `recipients` is not 1 to [`RECIPIENTS_MAX`] ids in strictly ascending order.
     pub fn from_parts(
         card: &AgentCard,
         recipients: &[AgentId],
@@ -131,52 +134,53 @@ impl EncodedSignedMessage {
         self.0.jws.to_canonical_bytes()
     }
 
-    /// SHA-256 of the canonical text, the signature included.
+    /// Returns the SHA-256 of the message's canonical JSON, including the signature.
     pub fn digest(&self) -> SignedMessageDigest {
         let digest = || SignedMessageDigest::from_bytes(self.0.jws.digest());
         *self.0.digest.get_or_init(digest)
     }
 
-    /// The sender; unverified.
+    /// Returns the claimed sender, which has not been verified.
     pub fn sender(&self) -> AgentId {
         self.0.claims.sender
     }
 
-    /// The digest of the sender's card; unverified.
+    /// Returns the claimed digest of the sender's agent card, which has not been verified.
     pub fn agent_card_digest(&self) -> AgentCardDigest {
         self.0.claims.agent_card_digest
     }
 
-    /// The recipients, strictly ascending; unverified.
+    /// Returns the unverified list of recipients, in strictly ascending order.
     pub fn recipients(&self) -> &[AgentId] {
         &self.0.claims.recipients
     }
 
-    /// The message id, unique per sender; unverified.
+    /// Returns the unverified message id, which is unique per sender.
     pub fn message_id(&self) -> MessageId {
         self.0.claims.message_id
     }
 
-    /// The body, which the sender may never have signed.
+    /// Returns the body without verifying that the claimed sender signed it.
     pub fn unverified_body(&self) -> &[u8] {
         &self.0.claims.body
     }
 
-    /// The signature; unverified.
+    /// Returns the signature, which has not been verified.
     pub fn signature(&self) -> &Signature {
         self.0.jws.signature()
     }
 
-    /// The wire version it is written in; unverified.
+    /// Returns the message's claimed wire version, which has not been verified.
     pub fn version(&self) -> WireVersion {
         self.0.claims.version
     }
 
-    /// Verifies that the message names exactly this card, is signed with its key, and has a version in `versions`.
+    /// Verifies that the message refers to exactly this agent card, is signed with the card's key, and has a
+    /// version in `versions`.
     ///
     /// # Errors
     ///
-    /// Fails if any check fails, without revealing which.
+    /// Fails if any of the checks fails, without revealing which one.
     pub fn verify(
         &self,
         card: &AgentCard,
@@ -209,13 +213,13 @@ impl<'de> Deserialize<'de> for EncodedSignedMessage {
     }
 }
 
-/// The claimed sender did not sign the message, or its version is not accepted.
+/// The error returned when a message was not signed by its claimed sender, or its version is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the signed message does not verify")]
 pub struct SignedMessageVerificationError;
 
-/// Signing failed: the key does not match the card, there are no, too many or duplicate recipients, or the body is too
-/// long.
+/// The error returned when signing fails: the key does not match the agent card, the recipient list is empty,
+/// too long or contains duplicates, or the body is too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the message cannot be signed")]
 pub struct SignedMessageSigningError;
@@ -227,12 +231,12 @@ pub struct SignedMessage {
 }
 
 impl SignedMessage {
-    /// Signs `body` for `recipients`, which may come in any order.
+    /// Signs `body` for `recipients`, which may be in any order.
     ///
     /// # Errors
     ///
-    /// Fails if `key` does not match the card, there are 0, duplicate or more than [`RECIPIENTS_MAX`] recipients, or
-    /// the body is longer than [`BODY_BYTES_MAX`].
+    /// Fails if `key` does not match `card`, if `recipients` is empty, contains duplicates or has more than
+    /// [`RECIPIENTS_MAX`] entries, or if the body is longer than [`BODY_BYTES_MAX`].
     pub fn sign(
         card: &AgentCard,
         key: &AgentKey,
@@ -253,42 +257,42 @@ impl SignedMessage {
         Ok(Self { encoded })
     }
 
-    /// The sender.
+    /// Returns the sender's agent id.
     pub fn sender(&self) -> AgentId {
         self.encoded.0.claims.sender
     }
 
-    /// The digest of the sender's card.
+    /// Returns the digest of the sender's agent card.
     pub fn agent_card_digest(&self) -> AgentCardDigest {
         self.encoded.0.claims.agent_card_digest
     }
 
-    /// The recipients, strictly ascending.
+    /// Returns the recipients, in strictly ascending order.
     pub fn recipients(&self) -> &[AgentId] {
         &self.encoded.0.claims.recipients
     }
 
-    /// The message id, unique per sender.
+    /// Returns the message id, which is unique per sender.
     pub fn message_id(&self) -> MessageId {
         self.encoded.0.claims.message_id
     }
 
-    /// The signed bytes.
+    /// Returns the body that the sender signed.
     pub fn body(&self) -> &[u8] {
         &self.encoded.0.claims.body
     }
 
-    /// The wire version it is written in.
+    /// Returns the message's wire version.
     pub fn version(&self) -> WireVersion {
         self.encoded.0.claims.version
     }
 
-    /// SHA-256 of the canonical text, the signature included.
+    /// Returns the SHA-256 of the message's canonical JSON, including the signature.
     pub fn digest(&self) -> SignedMessageDigest {
         self.encoded.digest()
     }
 
-    /// The message's wire form.
+    /// Returns the message's wire form.
     pub const fn encoded(&self) -> &EncodedSignedMessage {
         &self.encoded
     }

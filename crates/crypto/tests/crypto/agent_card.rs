@@ -1,4 +1,4 @@
-//! Tests that only canonical cards signed by the pinned Registry key verify.
+//! Tests that an agent card verifies only if it is canonical and signed by the pinned Registry key.
 
 use crate::support::*;
 use conclave_crypto::{
@@ -65,7 +65,7 @@ fn a_payload_has_exactly_its_members() {
         (r#"{"agentId""#, r#"{"a":1,"agentId""#),
         (r#""2026.1021.3"}"#, r#""2026.1021.3","z":null}"#),
         (r#"{"crv""#, r#"{"alg":"Ed25519","crv""#),
-        // Another kind, type or value.
+        // Wrong kind, type or value.
         ("agentCard", "signedMessage"),
         (r#""alice-agent""#, "7"),
         ("alice-agent", "Alice-agent"),
@@ -80,7 +80,7 @@ fn a_payload_has_exactly_its_members() {
             "PUAXw-hDiVqStwqnTRt-vJyYLM8uxJaMwM1V8Sr0Zgw",
             "AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA",
         ),
-        // Not canonical.
+        // Non-canonical JSON.
         (r#""kind":"agentCard""#, r#""kind": "agentCard""#),
         (r#""kind":"agentCard""#, r#""kind":"agent\u0043ard""#),
         (
@@ -140,7 +140,8 @@ fn a_header_has_exactly_its_members() {
     assert!(!forged(&reordered, &payload));
 }
 
-/// The parser already rejects a malformed `kid`, so an unverified card cannot carry one of arbitrary length.
+/// A malformed `kid` is rejected at parse time, so even an unverified card cannot carry a `kid` of arbitrary
+/// length.
 #[test]
 fn a_key_identifier_is_the_uri_of_a_thumbprint() {
     let (header, payload) = jws_parts(CARD_A);

@@ -40,7 +40,7 @@ fn signatures_are_those_of_rfc_8032_section_7_1() {
     }
 }
 
-/// Wycheproof uses only ordinary keys, so the strict profile agrees with all its results.
+/// Wycheproof uses only ordinary keys, so strict validation agrees with all of its expected results.
 #[test]
 fn wycheproof_agrees_on_every_signature() {
     let set = eddsa::TestSet::load(eddsa::TestName::Ed25519).unwrap();
@@ -153,7 +153,7 @@ fn adding_the_group_order_to_s_is_refused() {
     );
 }
 
-/// Builds a signature for A's key with `R` = `point` and the matching `S`.
+/// Builds a signature under agent A's key whose `R` is `point`, with the matching `S`.
 fn signature_with_point(point: [u8; 32], message: &[u8]) -> Signature {
     let key = support::key_a();
     let hash = Sha512::new()
@@ -170,7 +170,6 @@ fn signature_with_point(point: [u8; 32], message: &[u8]) -> Signature {
 
 #[test]
 fn a_small_order_r_is_accepted_where_the_equation_without_cofactor_holds() {
-    // The later rounds use the key's table.
     for _ in 0..16 {
         check_small_order_points();
     }

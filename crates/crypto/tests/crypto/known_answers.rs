@@ -1,4 +1,5 @@
-//! Known-answer tests: compares cards, messages and sealed bodies from fixed keys byte for byte.
+//! Known-answer tests that compare agent cards, messages and sealed bodies created from fixed keys with the
+//! expected bytes.
 
 use crate::support::*;
 use conclave_crypto::{AgentId, WIRE_VERSION};
@@ -72,7 +73,8 @@ fn a_message_is_the_known_bytes() {
 
 #[test]
 fn a_card_of_a_mixed_order_key_verifies_and_its_cofactored_signature_does_not() {
-    // The key is the base point B plus the point of order 2. The signature is R = B, S = 1 + k, for an odd challenge k.
+    // The key is the base point B plus the point of order 2. The signature is R = B, S = 1 + k, for an odd
+    // challenge k.
     let versions = WireVersions::history();
     let card = EncodedAgentCard::from_canonical_bytes(MIXED_ORDER_CARD).unwrap();
     let card = card.verify(&registry_key().public_key(), &versions).unwrap();
@@ -95,7 +97,6 @@ fn a_card_of_a_mixed_order_key_verifies_and_its_cofactored_signature_does_not() 
         (message.sender(), message.agent_card_digest()),
         (card.agent_id(), card.digest())
     );
-    // The later rounds use the key's table.
     for _ in 0..64 {
         assert!(message.clone().verify(&card, &versions).is_err());
     }

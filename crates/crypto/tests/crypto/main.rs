@@ -1,4 +1,4 @@
-//! Tests the crate through its public API. All tests are in one binary, so that it links only once.
+//! Tests the crate through its public API. The tests share a single binary to save link time.
 
 mod agent_card;
 mod ed25519;

@@ -3,7 +3,7 @@
 use conclave_crypto::canonical_json::{CanonicalJsonError, Limits, decode, encode, try_encode};
 use serde_json::Value;
 
-/// Appendix B: the bits of a double and how it is printed.
+/// The vectors from RFC 8785 appendix B: the bit pattern of a double and its expected serialisation.
 const NUMBERS: &[(u64, &str)] = &[
     (0x0000_0000_0000_0000, "0"),
     (0x0000_0000_0000_0001, "5e-324"),

@@ -1,4 +1,5 @@
-//! Tests that a sealed body opens only unmodified, for its recipients, and in its original message.
+//! Tests that a sealed body can be opened only by its recipients, only if unmodified, and only within its
+//! original message.
 
 use crate::support::hand_sealed::{HandSealed, entry_with_key, wrap};
 use crate::support::{gcm_collision::collision, sealing::*, *};
@@ -45,7 +46,7 @@ fn a_change_of_ones_own_entry_stops_one_and_not_the_other() {
 #[test]
 fn a_body_opens_under_its_own_sender_and_message_id_alone() {
     let recipients = [card_a().agent_id(), card_b().agent_id()];
-    // Re-signed by another member, unchanged.
+    // The unchanged body, re-signed by another member.
     let resigned = SignedMessage::sign(
         &card_b(),
         &key_b(),
@@ -56,10 +57,10 @@ fn a_body_opens_under_its_own_sender_and_message_id_alone() {
     )
     .unwrap();
     assert!(!opens_for_a(&resigned) && !opens_for_b(&resigned));
-    // Under another MessageId.
+    // The same body under a different message id.
     let moved = message_of_a(&recipients, 5, SEALED_BODY_A_B);
     assert!(!opens_for_a(&moved) && !opens_for_b(&moved));
-    // Re-signed by another member with the protected sender rewritten to match.
+    // The body re-signed by another member, with the sender in the protected header rewritten to match.
     let rewritten = edited(|body| {
         let header = conclave_crypto::base64url::decode(body["protected"].as_str().unwrap()).unwrap();
         let header = String::from_utf8(header).unwrap();
@@ -224,7 +225,8 @@ fn a_card_of_the_negated_key_opens_nothing() {
         &mut SeededRandomness::new(1),
     )
     .unwrap();
-    // A's secret is the right one, and the entry could be unwrapped.
+    // A's X25519 secret does unwrap the entry, so only the mismatch between card and key can make `open` fail
+    // below.
     assert!(opens_for_a(&to_a(&body)));
     assert_eq!(open(&card, &key_a(), &to_a(&body)), Err(SealedBodyOpeningError));
 }
@@ -272,7 +274,8 @@ fn a_body_that_is_not_sealed_is_refused() {
     }
 }
 
-/// Two keys under which one ciphertext authenticates. GCM alone would let a sender show two members two plaintexts.
+/// Uses a ciphertext that authenticates under two different keys. With GCM alone, a sender could use it to
+/// show two members different plaintexts.
 #[test]
 fn one_ciphertext_for_two_content_keys_opens_for_neither() {
     let keys = [[0x11; 32], [0x22; 32]];

@@ -1,4 +1,5 @@
-//! Tests that sealed bodies have exactly one encoding. Others are rejected, even if correctly authenticated.
+//! Tests that a sealed body has exactly one valid encoding. Any other encoding is rejected, even if it is
+//! correctly authenticated.
 
 use crate::support::hand_sealed::{HandSealed, Layout};
 use crate::support::{sealing::*, *};
@@ -8,7 +9,8 @@ use conclave_crypto::{
 };
 use serde_json::{Value, json};
 
-/// The sender authenticates the correct header but sends another encoding. The recipient must not normalize it.
+/// The sender authenticates the correct header but sends a different encoding of it, which the recipient must
+/// not normalise.
 #[test]
 fn the_header_that_is_sent_is_the_one_that_is_authenticated() {
     let respellings: [fn(&str) -> String; 4] = [
@@ -108,7 +110,8 @@ fn members_beside_the_five_are_refused() {
         |body: &mut Value| body["recipients"][0]["header"]["epk"]["alg"] = json!("x"),
         |body: &mut Value| body["recipients"][0]["header"]["epk"]["crv"] = json!("X448"),
         |body: &mut Value| body["recipients"][0] = json!(null),
-        // Another recipient's malformed entry fails too: the whole body is parsed before decryption.
+        // A malformed entry for another recipient also fails, because the whole body is parsed before
+        // decryption.
         |body: &mut Value| body["recipients"][1]["encrypted_key"] = json!("AAAA"),
         |body: &mut Value| body["iv"] = json!("AAAA"),
         |body: &mut Value| body["tag"] = json!("AAAA"),
@@ -152,8 +155,9 @@ fn every_single_byte_corruption_of_a_body_to_one_is_refused() {
 mod thorough {
     use super::*;
 
-    /// A recipient cannot check another's entry, and X25519 ignores a coordinate's top bit (RFC 7748). Any other change
-    /// must fail, and no change may alter the plaintext.
+    /// Corrupting a sealed body must never alter the plaintext, and must make opening fail except in two
+    /// places: another recipient's entry, which cannot be checked, and a coordinate's top bit, which X25519
+    /// ignores (RFC 7748).
     #[test]
     fn a_corruption_of_a_body_to_two_is_refused_or_leaves_the_plaintext_alone() {
         let text = std::str::from_utf8(SEALED_BODY_A_B).unwrap();

@@ -1,4 +1,4 @@
-//! Tests that a message verifies only unmodified and with its sender's card.
+//! Tests that a message verifies only if it is unmodified, and only against its sender's agent card.
 
 use crate::support::*;
 use conclave_crypto::{
@@ -114,7 +114,7 @@ fn a_message_verifies_under_its_senders_very_card_alone() {
     let live = WireVersions::live();
     assert!(message.verify(&card_a(), &live).is_ok());
     assert!(message.verify(&card_b(), &live).is_err());
-    // Another card of the same agent and key, and the same claims by another Registry.
+    // Try a different card for the same agent and key, then the same claims issued by a different Registry.
     let mut claims = claims_a();
     claims.agent_name = "alice-other".parse().unwrap();
     assert!(
@@ -175,7 +175,8 @@ fn a_message_of_a_version_that_is_not_accepted_is_refused() {
     );
 }
 
-/// Each change is tried twice: with the sender's old signature, and signed with another agent's key.
+/// Each modification is tried twice: once with the sender's original signature, and once signed with another
+/// agent's key.
 #[test]
 fn any_single_change_is_refused() {
     let bytes = two_recipients();

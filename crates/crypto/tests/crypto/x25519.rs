@@ -24,7 +24,7 @@ fn exchanges_are_those_of_rfc_7748() {
             bytes(shared)
         );
     }
-    // Section 6.1: both sides from their secrets alone.
+    // RFC 7748 section 6.1: derive the shared secret on both sides, starting from the two private keys.
     let alice = bytes("77076d0a7318a57d3c16c17251b26645df4c2f87ebc0992ab177fba51db92c2a");
     let bob = bytes("5dab087e624a8a4b79e17f8b83800ee66f3bb1292618b6fd1c2f8b27ff88e0eb");
     let shared = bytes("4a5d9d5ba4ce2de1728e3bf480350f25e07e21c947d19e3376f09b3c1e161742");
@@ -52,8 +52,8 @@ fn a_thousand_iterations_reach_the_value_of_rfc_7748() {
     );
 }
 
-/// Wycheproof accepts an all-zero result, which we reject. Its other acceptable cases (twists, unreduced and small
-/// coordinates) are computed as RFC 7748 specifies.
+/// Wycheproof accepts an all-zero result, which we reject. Its other acceptable cases (twists, unreduced and
+/// small coordinates) are computed as RFC 7748 specifies.
 #[test]
 fn wycheproof_agrees_on_every_exchange() {
     let set = xdh::TestSet::load(xdh::TestName::X25519).unwrap();

@@ -12,7 +12,7 @@ use prost::Message as _;
 /// A time within the lifetime of [`Package::sound`], in seconds since the Unix epoch.
 pub const NOW: u64 = 1_700_000_000;
 
-/// The fields of a key package. Both signatures are made when it is written.
+/// The fields of a test key package. Both signatures are created when the package is serialised.
 #[derive(Clone, Debug)]
 pub struct Package {
     pub version: u16,
@@ -30,9 +30,9 @@ pub struct Package {
     pub source: Vec<u8>,
     pub leaf_extensions: Vec<(u16, Vec<u8>)>,
     pub package_extensions: Vec<(u16, Vec<u8>)>,
-    /// Signs the leaf node with another key.
+    /// Whether to sign the leaf node with the wrong key.
     pub wrong_leaf_signature: bool,
-    /// Signs the package with another key.
+    /// Whether to sign the package with the wrong key.
     pub wrong_package_signature: bool,
 }
 
@@ -104,7 +104,7 @@ impl Package {
     }
 }
 
-/// A credential that names an inbox.
+/// Encodes an MLS credential for `inbox_id`.
 pub fn credential_of(inbox_id: &str) -> Vec<u8> {
     MlsCredential {
         inbox_id: inbox_id.to_owned(),

@@ -1,7 +1,8 @@
 //! Parses the structure of a key package.
 //!
-//! Extension bodies are opaque, and any extension may appear in either list (D5, D6, our choice). Neither RFC 9420
-//! sections 7.3 and 10.1 nor the contract require these checks, and API-230 forbids extra checks.
+//! We treat extension bodies as opaque and allow any extension in either list (differences D5 and D6 from MLS
+//! libraries). Neither RFC 9420 sections 7.3 and 10.1 nor the contract requires checking them, and API-230
+//! forbids extra checks.
 
 use std::ops::Range;
 
@@ -10,7 +11,7 @@ use crate::{
     topic::{Topic, TopicError, TopicKind},
 };
 
-/// Why a key package does not parse or has no valid topic: REASON_MALFORMED_PAYLOAD.
+/// The reason that a key package does not parse or has no valid topic. Reported as REASON_MALFORMED_PAYLOAD.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MalformedKeyPackage {
     /// The structure is truncated or malformed.
@@ -18,13 +19,14 @@ pub enum MalformedKeyPackage {
     Structure {
         /// The byte offset from the start of the package.
         offset: usize,
-        /// What is wrong there.
+        /// A description of the problem at `offset`.
         problem: &'static str,
     },
-    /// Bytes follow the package.
+    /// The package is followed by this many trailing bytes.
     #[error("{0} bytes follow the key package")]
     LeftOver(usize),
-    /// A list has the same extension type twice (D4: RFC 9420, section 13.4; no client can parse it).
+    /// An extension list contains the same type twice, which RFC 9420 section 13.4 forbids and no client can
+    /// parse (D4 in the `key_package` module's list of differences).
     #[error("an extension list of the key package holds the type {0:#06x} twice")]
     RepeatedExtension(u16),
     /// The signature key has the wrong length for a topic (TOPIC-002).
@@ -38,7 +40,7 @@ impl From<Malformed> for MalformedKeyPackage {
     }
 }
 
-/// A key package that is parsed but not yet validated. It borrows the input.
+/// A key package that has been parsed but not yet validated. Borrows from the input.
 #[derive(Clone, Debug)]
 pub struct ParsedKeyPackage<'a> {
     pub(super) bytes: &'a [u8],
@@ -59,17 +61,17 @@ pub(super) struct LeafNode<'a> {
     pub(super) signature_key: &'a [u8],
     pub(super) credential_type: u16,
     pub(super) credential: &'a [u8],
-    /// The extension types that the capabilities list, two bytes each.
+    /// The extension types listed in the leaf's capabilities, two bytes each.
     pub(super) capable_extensions: &'a [u8],
     pub(super) source: LeafNodeSource,
-    /// The types of the leaf's extensions, in rising order.
+    /// The types of the leaf's extensions, in ascending order.
     pub(super) extension_types: Vec<u16>,
     /// The range of the package's bytes that the leaf signature covers.
     pub(super) signed: Range<usize>,
     pub(super) signature: &'a [u8],
 }
 
-/// Where a leaf node comes from (RFC 9420, section 7.2).
+/// The origin of a leaf node (RFC 9420, section 7.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LeafNodeSource {
     /// A key package, with its lifetime in seconds since the Unix epoch.
@@ -82,8 +84,10 @@ impl<'a> ParsedKeyPackage<'a> {
     /// Parses exactly one key package, with no trailing bytes (API-230).
     ///
     /// # Errors
-    /// [`MalformedKeyPackage`] for any other input, or if the signature key is not 32 bytes long (TOPIC-002). So a
-    /// correctly signed package with a P-256 key is malformed, not invalid.
+    ///
+    /// Returns [`MalformedKeyPackage`] for any other input, or if the signature key is not 32 bytes long
+    /// (TOPIC-002). A correctly signed package with a P-256 key therefore counts as malformed rather than
+    /// invalid.
     pub fn parse(bytes: &'a [u8]) -> Result<ParsedKeyPackage<'a>, MalformedKeyPackage> {
         let mut reader = Reader::new(bytes);
         let version = reader.u16()?;
@@ -108,7 +112,8 @@ impl<'a> ParsedKeyPackage<'a> {
         })
     }
 
-    /// The key package topic of the signature key (TOPIC-001). Its identifier is the installation key.
+    /// Returns the package's topic (TOPIC-001), whose identifier is the leaf's signature key, also known as
+    /// the installation key.
     #[must_use]
     pub const fn topic(&self) -> &Topic {
         &self.topic

@@ -1,11 +1,11 @@
 //! Validates a parsed key package (JOIN-004, JOIN-007, JOIN-008; RFC 9420, sections 7.3 and 10.1).
 //!
-//! All failures have the same reason code, so cheap checks come first. The backend has no group state, so it skips the
-//! RFC's checks against a group's suite, version, required capabilities and members. It does not check that the inbox
-//! exists or owns the key (API-230).
+//! All failures share one reason code, so the cheap checks run first. The backend has no group state, so it
+//! skips the RFC's checks against a group's suite, version, required capabilities and members. It does not
+//! check that the inbox exists or owns the key (API-230).
 //!
-//! D1 (our choice): package extensions that the capabilities do not list are accepted. The rule against them is in
-//! section 10, and API-235 forbids rejecting a package for it.
+//! We accept package extensions that are not listed in the capabilities (difference D1 from MLS libraries).
+//! Section 10 of the RFC disallows them, but API-235 forbids rejecting a package on that ground.
 
 use std::collections::BTreeSet;
 
@@ -19,23 +19,25 @@ use super::{
 };
 use crate::{mls::writer::vectors, topic::Topic};
 
-/// The only MLS version.
+/// The version number of MLS 1.0, the only version defined.
 const VERSION_MLS_10: u16 = 1;
 /// The credential type `basic` (RFC 9420, section 5.3).
 const CREDENTIAL_BASIC: u16 = 1;
-/// Every client supports extension types 1 to this value without listing them (RFC 9420, section 7.2).
+/// The highest default extension type. Every client supports types 1 to this value without listing them (RFC
+/// 9420, section 7.2).
 const LAST_DEFAULT_EXTENSION: u16 = 5;
 
-/// Why a parsed key package fails validation: REASON_INVALID_KEY_PACKAGE.
+/// The reason that a parsed key package fails validation. Reported as REASON_INVALID_KEY_PACKAGE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidKeyPackage {
-    /// Not MLS 1.0 (D8, our choice: the number parses, RFC 9420 section 10.1 refuses it).
+    /// The version is not MLS 1.0. We parse any version number, and reject it during validation as RFC 9420
+    /// section 10.1 requires (difference D8 from MLS libraries).
     #[error("the key package has the version {0}, not 1")]
     Version(u16),
-    /// A suite whose signatures are not Ed25519.
+    /// The cipher suite is not one that is known to sign with Ed25519.
     #[error("the key package has the cipher suite {0:#06x}, whose signatures are not Ed25519")]
     CipherSuite(u16),
-    /// The leaf node's source is an update or a commit.
+    /// The leaf node's source is an update or a commit rather than a key package.
     #[error("the leaf node of the key package is not one for a key package")]
     LeafNodeSource,
     /// The init key equals the encryption key.
@@ -44,14 +46,14 @@ pub enum InvalidKeyPackage {
     /// The package is not valid yet, or has expired (JOIN-008).
     #[error("the key package is valid from {not_before} until before {not_after}, and it is {now}")]
     Lifetime {
-        /// The first second of the lifetime, since the Unix epoch.
+        /// The start of the lifetime (inclusive), in seconds since the Unix epoch.
         not_before: u64,
-        /// The first second after the lifetime, since the Unix epoch.
+        /// The end of the lifetime (exclusive), in seconds since the Unix epoch.
         not_after: u64,
         /// The time of the check, in seconds since the Unix epoch.
         now: u64,
     },
-    /// A leaf extension that the capabilities do not list.
+    /// The leaf node has an extension that is not listed in its capabilities.
     #[error("the leaf node has the extension {0:#06x}, which its capabilities do not list")]
     UnlistedExtension(u16),
     /// The credential is not basic, or does not decode as an `MlsCredential` (JOIN-004).
@@ -68,7 +70,7 @@ pub enum InvalidKeyPackage {
     KeyPackageSignature,
 }
 
-/// A key package that may be stored.
+/// A key package that has passed validation and may be stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ValidKeyPackage {
     topic: Topic,
@@ -76,13 +78,14 @@ pub struct ValidKeyPackage {
 }
 
 impl ValidKeyPackage {
-    /// The topic it belongs to.
+    /// Returns the topic that the key package belongs to.
     #[must_use]
     pub const fn topic(&self) -> &Topic {
         &self.topic
     }
 
-    /// Returns the credential's inbox id, which can be any text (API-235). The inbox might not exist or own the key.
+    /// Returns the credential's inbox id, which can be any string (API-235). The inbox is not guaranteed to
+    /// exist or to own the key.
     #[must_use]
     pub fn inbox_id(&self) -> &str {
         &self.inbox_id
@@ -90,10 +93,11 @@ impl ValidKeyPackage {
 }
 
 impl ParsedKeyPackage<'_> {
-    /// Validates the package at `now_seconds` since the Unix epoch.
+    /// Validates the package at the time `now_seconds`, in seconds since the Unix epoch.
     ///
     /// # Errors
-    /// [`InvalidKeyPackage`] for the first check that fails.
+    ///
+    /// Returns [`InvalidKeyPackage`] for the first check that fails.
     pub fn validate(&self, now_seconds: u64) -> Result<ValidKeyPackage, InvalidKeyPackage> {
         if self.version != VERSION_MLS_10 {
             return Err(InvalidKeyPackage::Version(self.version));
@@ -114,8 +118,8 @@ impl ParsedKeyPackage<'_> {
         })
     }
 
-    /// Verifies both signatures with the leaf's key, over the received bytes. Vectors have only one encoding, so
-    /// serialising again would give the same bytes.
+    /// Verifies the leaf and package signatures over the received bytes, using the leaf's key. MLS vectors
+    /// have only one encoding, so re-serialising would produce the same bytes.
     fn check_signatures(&self) -> Result<(), InvalidKeyPackage> {
         let key = self
             .leaf
@@ -136,7 +140,8 @@ impl ParsedKeyPackage<'_> {
     }
 }
 
-/// Allows no clock skew, because producers backdate their packages. There is no maximum lifetime (API-235).
+/// Checks that the leaf node's source is a key package whose lifetime includes `now`. No clock skew is
+/// allowed, because producers backdate their packages, and there is no maximum lifetime (API-235).
 fn check_lifetime(source: LeafNodeSource, now: u64) -> Result<(), InvalidKeyPackage> {
     match source {
         LeafNodeSource::KeyPackage {
@@ -155,8 +160,9 @@ fn check_lifetime(source: LeafNodeSource, now: u64) -> Result<(), InvalidKeyPack
     }
 }
 
-/// Checks that the capabilities list the leaf's extensions, as RFC 9420 section 7.3 and so JOIN-007 require. MLS
-/// libraries skip this check (D2, our choice). To match them, remove the call to this function.
+/// Checks that the leaf's extensions are listed in its capabilities, as RFC 9420 section 7.3, and therefore
+/// JOIN-007, requires. MLS libraries skip this check (difference D2). To match them, remove the call to this
+/// function.
 fn check_leaf_extensions(leaf: &LeafNode<'_>) -> Result<(), InvalidKeyPackage> {
     let mut to_be_listed = leaf
         .extension_types
@@ -183,7 +189,8 @@ fn read_credential(leaf: &LeafNode<'_>) -> Result<String, InvalidKeyPackage> {
         .map_err(|_| InvalidKeyPackage::Credential)
 }
 
-/// Verifies SignWithLabel (RFC 9420, section 5.1.2). Rejects small-order keys and nonces, and non-canonical encodings.
+/// Returns whether `signature` is a valid SignWithLabel signature (RFC 9420, section 5.1.2). Rejects
+/// small-order keys and nonces, and non-canonical encodings.
 fn verifies(key: &VerifyingKey, label: &str, content: &[u8], signature: &[u8]) -> bool {
     let Ok(signature) = Signature::from_slice(signature) else {
         return false;

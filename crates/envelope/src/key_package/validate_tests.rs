@@ -1,4 +1,5 @@
-//! Tests key package validation: one broken rule at a time, and the checks that must not be made.
+//! Tests key package validation by breaking one rule at a time, and confirms that forbidden extra checks are
+//! not performed.
 
 use super::{
     InvalidKeyPackage, ParsedKeyPackage,
@@ -210,7 +211,7 @@ fn each_rule_that_one_package_can_break_makes_it_invalid() {
             },
             InvalidKeyPackage::LeafNodeSignature,
         ),
-        // No point of the curve has this coordinate.
+        // No point on the curve has this coordinate.
         (
             Package {
                 signature_key: Some(vec![7; 32]),
@@ -233,7 +234,7 @@ fn a_key_of_small_order_signs_nothing() {
         ..Package::sound()
     };
     let mut bytes = package.write();
-    // R is the identity and S is zero: the equation holds for every message.
+    // With R as the identity and S as zero, the verification equation holds for every message.
     let forged = [&identity[..], &[0; 32]].concat();
     let leaf_signature = ParsedKeyPackage::parse(&bytes)
         .expect("it parses")
@@ -253,7 +254,7 @@ fn a_key_of_small_order_signs_nothing() {
 fn a_signature_has_64_bytes() {
     let bytes = Package::sound().write();
     let end = bytes.len();
-    // The last vector of the package, shorter by a byte and longer by one.
+    // Replace the package signature with one that is a byte too short or a byte too long.
     for length in [63, 65] {
         let signature = vec![1; length];
         let other = [&bytes[..end - 66], &vector(&signature)].concat();

@@ -1,27 +1,28 @@
-//! Parses the MLSMessage (RFC 9420, section 6) in a group message, to get its group id, epoch and content type.
+//! Parses the MLSMessage (RFC 9420, section 6) in a group message, to get its group id, epoch and content
+//! type.
 
 use super::{
     reader::{Malformed, Reader},
     tree,
 };
 
-/// The only MLS version.
+/// The version number of MLS 1.0, the only version defined.
 const VERSION_MLS_10: u16 = 1;
 const WIRE_FORMAT_PUBLIC_MESSAGE: u16 = 1;
 const WIRE_FORMAT_PRIVATE_MESSAGE: u16 = 2;
 
-/// What a group message carries.
+/// The type of content in an MLS group message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ContentType {
     /// Application data.
     Application,
     /// A proposal to change the group.
     Proposal,
-    /// A change of the group.
+    /// A commit, which applies changes to the group.
     Commit,
 }
 
-/// Who sent a PublicMessage.
+/// The type of sender of an MLS PublicMessage.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum SenderType {
     Member,
@@ -37,19 +38,22 @@ pub struct Framing<'a> {
     pub group_id: &'a [u8],
     /// The epoch that the sender claims. Nothing verifies it.
     pub epoch: u64,
-    /// What the message carries.
+    /// The type of content in the message.
     pub content_type: ContentType,
-    /// Whether it is a PrivateMessage without sender data. MLS never makes one, but a certified conversation always does.
+    /// Whether the message is a PrivateMessage with empty sender data. MLS never produces such messages,
+    /// whereas certified conversations always do.
     pub lacks_sender: bool,
     /// The length of the MLSMessage in bytes, without any trailing bytes.
     pub length: usize,
 }
 
 impl<'a> Framing<'a> {
-    /// Reads a whole MLSMessage whose body is a PublicMessage or a PrivateMessage. Bytes after it are left unread.
+    /// Parses a complete MLSMessage whose body is a PublicMessage or a PrivateMessage. Trailing bytes are
+    /// ignored.
     ///
     /// # Errors
-    /// [`Malformed`] when the bytes are not such a message, or end within it.
+    ///
+    /// Returns [`Malformed`] if `bytes` is truncated or does not start with such a message.
     pub fn parse(bytes: &'a [u8]) -> Result<Framing<'a>, Malformed> {
         let mut reader = Reader::new(bytes);
         let here = reader.clone();

@@ -15,12 +15,12 @@ fn bytes_of(parts: &[&str]) -> Vec<u8> {
     hex::decode(text).expect("hexadecimal")
 }
 
-/// A PublicMessage of member 0 with a proposal.
+/// Builds a PublicMessage from member 0 that contains the hex-encoded `proposal`.
 fn with_proposal(proposal: &str) -> Vec<u8> {
     bytes_of(&[HEAD_MEMBER, "02", proposal, "00 00"])
 }
 
-/// A PublicMessage of member 0 with a commit.
+/// Builds a PublicMessage from member 0 that contains the hex-encoded `commit`.
 fn with_commit(commit: &str) -> Vec<u8> {
     bytes_of(&[HEAD_MEMBER, "03", commit, "00 00 00"])
 }
@@ -47,7 +47,7 @@ fn assert_is_whole(bytes: &[u8], content_type: ContentType) {
     );
 }
 
-/// Puts a vector's length header before hexadecimal `content`.
+/// Prefixes the hex-encoded `content` with an MLS vector length header.
 fn vector(content: &str) -> String {
     let length = bytes_of(&[content]).len();
     match length {
@@ -83,7 +83,7 @@ fn the_minimal_messages_are_accepted() {
 #[test]
 fn every_sender_type_has_its_own_shape() {
     let group = "00010001 10 11111111111111111111111111111111 0000000000000000";
-    // An index for members and external senders, a membership tag for members only.
+    // Members and external senders have an index, and only members have a membership tag.
     for (sender, tags) in [("01 00000007", "00"), ("02 00000007", ""), ("03", ""), ("04", "")] {
         let message = bytes_of(&[group, sender, "00 01 02aabb 01cc", tags]);
         assert_is_whole(&message, ContentType::Application);
@@ -120,7 +120,7 @@ fn every_proposal_is_walked_to_its_end() {
     ];
     for proposal in &proposals {
         assert_is_whole(&with_proposal(proposal), ContentType::Proposal);
-        // By value and by reference, in a commit.
+        // Also test the proposal inside a commit, which lists one proposal by value and one by reference.
         let list = vector(&format!("01 {proposal} 02 02aabb"));
         assert_is_whole(&with_commit(&format!("{list} 00")), ContentType::Commit);
     }

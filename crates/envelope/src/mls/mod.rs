@@ -1,7 +1,7 @@
 //! Parses the MLS wire structures (RFC 9420) that admission needs.
 //!
-//! Signatures, epochs, suites and lifetimes are not checked, because the backend has no group state. The reader never
-//! panics, never allocates, and never trusts a declared length.
+//! Signatures, epochs, suites and lifetimes are not checked, because the backend has no group state. The
+//! reader never panics, never allocates, and never trusts a declared length.
 //!
 //! - [`reader`]: reads integers, and vectors with a length header of one, two or four bytes;
 //! - [`message`]: parses an MLSMessage that contains a PublicMessage or a PrivateMessage;

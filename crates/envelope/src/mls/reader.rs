@@ -6,7 +6,7 @@
 pub struct Malformed {
     /// The byte offset from the start of the outermost structure.
     pub offset: usize,
-    /// What is wrong there.
+    /// A description of the problem at `offset`.
     pub problem: &'static str,
 }
 
@@ -18,7 +18,7 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// A reader at the start of some bytes.
+    /// Creates a reader positioned at the start of `bytes`.
     #[must_use]
     pub const fn new(bytes: &'a [u8]) -> Reader<'a> {
         Reader {
@@ -27,13 +27,13 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// How many bytes were read, counted from the start of the outermost structure.
+    /// Returns the current position, in bytes from the start of the outermost structure.
     #[must_use]
     pub const fn offset(&self) -> usize {
         self.offset
     }
 
-    /// Whether nothing is left.
+    /// Returns whether all of the input has been consumed.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.rest.is_empty()
@@ -51,47 +51,54 @@ impl<'a> Reader<'a> {
     /// Reads one byte.
     ///
     /// # Errors
-    /// [`Malformed`] if the input ends too early. The same applies to every other read.
+    ///
+    /// Returns [`Malformed`] if the input ends too early.
     pub fn u8(&mut self) -> Result<u8, Malformed> {
         self.array::<1>().map(|[byte]| byte)
     }
 
-    /// Two bytes, big-endian.
+    /// Reads a big-endian `u16`.
     ///
     /// # Errors
-    /// As [`Reader::u8`].
+    ///
+    /// Returns [`Malformed`] if the input ends too early.
     pub fn u16(&mut self) -> Result<u16, Malformed> {
         self.array().map(u16::from_be_bytes)
     }
 
-    /// Four bytes, big-endian.
+    /// Reads a big-endian `u32`.
     ///
     /// # Errors
-    /// As [`Reader::u8`].
+    ///
+    /// Returns [`Malformed`] if the input ends too early.
     pub fn u32(&mut self) -> Result<u32, Malformed> {
         self.array().map(u32::from_be_bytes)
     }
 
-    /// Eight bytes, big-endian.
+    /// Reads a big-endian `u64`.
     ///
     /// # Errors
-    /// As [`Reader::u8`].
+    ///
+    /// Returns [`Malformed`] if the input ends too early.
     pub fn u64(&mut self) -> Result<u64, Malformed> {
         self.array().map(u64::from_be_bytes)
     }
 
-    /// Reads a vector and returns its content.
+    /// Reads a length-prefixed MLS vector and returns its contents.
     ///
     /// # Errors
-    /// [`Malformed`] if the length header is not in its shortest form, or the vector runs past the enclosing structure.
+    ///
+    /// Returns [`Malformed`] if the length header is invalid or not in its shortest form, or if the vector
+    /// runs past the end of the enclosing structure.
     pub fn vec(&mut self) -> Result<&'a [u8], Malformed> {
         self.vec_reader().map(|content| content.rest)
     }
 
-    /// Reads the elements of a vector, which must end where the vector ends.
+    /// Reads an MLS vector, calling `element` repeatedly until its contents are exactly consumed.
     ///
     /// # Errors
-    /// As [`Reader::vec`], and the error of an element.
+    ///
+    /// Fails under the same conditions as [`Reader::vec`], or if `element` fails.
     pub fn vec_of(
         &mut self,
         mut element: impl FnMut(&mut Reader<'a>) -> Result<(), Malformed>,
@@ -103,10 +110,12 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Reads a structure that may be absent.
+    /// Reads an optional structure: a presence byte, followed by a value that `present` reads if the byte
+    /// is 1.
     ///
     /// # Errors
-    /// [`Malformed`] when the presence byte is neither 0 nor 1, or when `present` fails.
+    ///
+    /// Returns [`Malformed`] if the presence byte is neither 0 nor 1, or if `present` fails.
     pub fn optional(
         &mut self,
         present: impl FnOnce(&mut Reader<'a>) -> Result<(), Malformed>,
@@ -119,7 +128,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Moves past a vector and returns a reader for its content.
+    /// Advances past a vector and returns a reader over its contents.
     fn vec_reader(&mut self) -> Result<Reader<'a>, Malformed> {
         let here = self.clone();
         let first = self.u8()?;

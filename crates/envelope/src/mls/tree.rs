@@ -1,7 +1,8 @@
-//! Skips the structures inside a PublicMessage (RFC 9420, sections 7, 10 and 12), without validating their values.
+//! Skips the structures inside a PublicMessage (RFC 9420, sections 7, 10 and 12), without validating their
+//! values.
 //!
-//! A PublicMessage has no outer length, so the only way to detect truncation is to read all of it. No structure is
-//! recursive, so the stack depth is bounded.
+//! A PublicMessage has no outer length, so the only way to detect truncation is to read all of it. No
+//! structure is recursive, so the stack depth is bounded.
 
 use super::reader::{Malformed, Reader};
 

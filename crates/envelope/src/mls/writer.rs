@@ -1,10 +1,10 @@
 //! Writes the bytes that a signature covers, as MLS vectors (RFC 9420, section 2.1.2).
 
-/// The longest header of a vector, in bytes.
+/// The maximum size of an MLS vector's length header, in bytes.
 const HEADER_BYTES_MAX: usize = 4;
 
-/// Writes each of `contents` after its shortest header, and then `tail` as it is. A content is part of a request, so its
-/// length fits 30 bits.
+/// Encodes each of `contents` as an MLS vector with the shortest possible length header, then appends `tail`
+/// unchanged. The contents come from a request, so their lengths always fit in 30 bits.
 pub(crate) fn vectors(contents: &[&[u8]], tail: &[u8]) -> Vec<u8> {
     let bytes: usize = contents
         .iter()
@@ -29,7 +29,8 @@ mod tests {
     use super::*;
     use crate::mls::reader::Reader;
 
-    /// The reader refuses a header that is longer than needed.
+    /// The reader rejects any header that is longer than necessary, so a round trip shows that the writer
+    /// uses the shortest form.
     #[test]
     fn the_reader_accepts_the_header_on_both_sides_of_each_boundary() {
         for length in [0, 63, 64, 16_383, 16_384] {

@@ -1,5 +1,5 @@
-//! Decodes the identity service's requests and checks their limits (contract sections 6 and 7). Identifiers are not
-//! interpreted here.
+//! Decodes the identity service's requests and checks their limits (contract sections 6 and 7). Identifiers
+//! are not interpreted here.
 
 use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::{GetInboxIdsRequest, VerifySmartContractWalletSignaturesRequest};
@@ -8,10 +8,12 @@ use prost::Message as _;
 use super::read::{RequestFailure, check_entries};
 use crate::limits::Limits;
 
-/// Decodes a GetInboxIds. Its entries are counted before they are decoded.
+/// Decodes a GetInboxIds request. Entries are counted before decoding, to bound memory use.
 ///
 /// # Errors
-/// [`RequestFailure`] when it has more than max_lookup_identifiers, or does not decode.
+///
+/// Returns [`RequestFailure`] if the request has more than `max_lookup_identifiers` entries or does not
+/// decode.
 pub fn decode_lookup(encoded: Bytes, limits: &Limits) -> Result<GetInboxIdsRequest, RequestFailure> {
     check_entries(
         "requests",
@@ -22,10 +24,12 @@ pub fn decode_lookup(encoded: Bytes, limits: &Limits) -> Result<GetInboxIdsReque
     Ok(GetInboxIdsRequest::decode(encoded)?)
 }
 
-/// Decodes a VerifySmartContractWalletSignatures. Its entries are counted before they are decoded.
+/// Decodes a VerifySmartContractWalletSignatures request. Entries are counted before decoding, to bound
+/// memory use.
 ///
 /// # Errors
-/// [`RequestFailure`] when it has more than max_scw_signatures, or does not decode.
+///
+/// Returns [`RequestFailure`] if the request has more than `max_scw_signatures` entries or does not decode.
 pub fn decode_verification(
     encoded: Bytes,
     limits: &Limits,

@@ -1,7 +1,8 @@
-//! Decodes requests, checks their limits, and turns them into plans for the shards.
+//! Decodes requests, checks them against the limits, and turns them into plans (validated, typed requests)
+//! for the shards.
 //!
-//! Implements the rules of the contract's sections 3 to 7 that need no storage. Code that runs a plan need not repeat
-//! these checks.
+//! Implements the rules in sections 3 to 7 of the contract that need no storage. Code that executes a plan
+//! need not repeat these checks.
 
 pub mod identity;
 pub mod publish;

@@ -1,5 +1,5 @@
-//! Decodes a publish request: checks its limits, admits each envelope, and finds duplicates within the request
-//! (contract sections 3 and 7). Start at `AdmittedPublish::decode`.
+//! Decodes a publish request: checks its limits, admits each envelope, and finds duplicates within the
+//! request (contract sections 3 and 7). Start at `AdmittedPublish::decode`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,27 +18,29 @@ use crate::{
     topic::Topic,
 };
 
-/// `PublishRequest.envelopes`.
+/// The protobuf field number of `PublishRequest.envelopes`.
 const ENVELOPES_FIELD_NUMBER: u32 = 1;
 
-/// A lower bound on the size of a valid identity action, in bytes. Each action has a signature, which takes at least 64
-/// bytes or names a wallet in more than 40.
+/// A lower bound on the size of a valid identity action, in bytes. Every action has a signature, which either
+/// takes at least 64 bytes or includes a wallet identifier of more than 40.
 const MIN_SIGNED_ACTION_BYTES: u64 = 32;
 
-/// The most envelopes in one publish, unless `max_publish_topics` is higher. A publish reaches its shard in one call and
-/// is written in one transaction, so this limits how long it blocks that shard.
+/// The maximum number of envelopes in a publish, unless `max_publish_topics` is higher. A publish reaches its
+/// shard in one call and is written in one transaction, so this bounds how long it can block the shard.
 pub const ENVELOPES_MAX: u32 = 4_096;
-/// The most signed envelopes in one publish, unless `max_publish_topics` is higher. It is the newest edition's bound, and
-/// limits how long their verification blocks a Worker.
+/// The maximum number of signed envelopes in a publish, unless `max_publish_topics` is higher. The value
+/// comes from the newest edition of XMTP's API, and bounds how long signature verification can block a
+/// Worker.
 pub const SIGNED_ENVELOPES_MAX: u32 = 1_000;
-/// The most identity actions in one publish.
+/// The maximum number of identity actions in a publish.
 const ACTIONS_MAX: usize = 16_384;
-/// An estimate of the memory for one envelope of a publish, without its body, in bytes.
+/// The estimated memory used per envelope in a publish, excluding its body, in bytes.
 const ENVELOPE_MEMORY_BYTES: usize = 1_024;
-/// An estimate of the memory for one decoded identity action, in bytes.
+/// The estimated memory used per decoded identity action, in bytes.
 const ACTION_MEMORY_BYTES: usize = 256;
 
-/// Estimates how much memory an encoded publish needs beyond its own length, in bytes. It decodes no envelope.
+/// Estimates the memory that a publish request needs beyond its encoded length, in bytes, without decoding
+/// any envelopes.
 #[must_use]
 pub fn overhead_bytes(encoded: &Bytes) -> usize {
     let entries = Entries::new(encoded.clone(), ENVELOPES_FIELD_NUMBER).map_while(Result::ok);
@@ -51,38 +53,39 @@ pub fn overhead_bytes(encoded: &Bytes) -> usize {
     (envelopes * ENVELOPE_MEMORY_BYTES).max(actions.min(ACTIONS_MAX) * ACTION_MEMORY_BYTES)
 }
 
-/// The type URL of the detail that a failed publish carries.
+/// The type URL of the gRPC status detail attached to a failed publish.
 pub const PUBLISH_ERROR_TYPE_URL: &str = "type.googleapis.com/xmtp.backend.v1.PublishError";
 
-/// A publish whose envelopes parse and are within the limits, in request order.
+/// A publish request whose envelopes all parse and are within the limits, in request order.
 ///
-/// Checks that need storage or a clock come later: the shard finds envelopes that are already stored, and then the
-/// [`unchecked`](Admitted::unchecked) payloads are validated.
+/// Checks that need storage or a clock happen later: the shard finds the envelopes that are already stored,
+/// and then the [`unchecked`](Admitted::unchecked) payloads are validated.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AdmittedPublish {
     envelopes: Vec<Admitted>,
     first_copies: Vec<usize>,
 }
 
-/// Why a publish is rejected. None of its envelopes may be stored.
+/// The reason that a publish request was rejected. None of its envelopes may be stored.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PublishFailure {
-    /// INVALID_ARGUMENT, with a PublishError detail (API-223).
+    /// The request or one of its envelopes is invalid. Reported as INVALID_ARGUMENT, with a PublishError
+    /// detail (API-223).
     #[error("{message}")]
     Invalid {
         /// The lowest index of a failing envelope, or `None` when the request as a whole fails.
         index: Option<u32>,
-        /// The reason code from the admission table or the bounds table.
+        /// The reason code from the contract's admission table or bounds table.
         reason: Reason,
         /// A human-readable description.
         message: String,
     },
-    /// OUT_OF_RANGE: longer on the wire than a request may be (API-281).
+    /// The request, as received, is longer than `max_request_bytes`. Reported as OUT_OF_RANGE (API-281).
     #[error("the request of {wire_bytes} bytes is longer than max_request_bytes, {max}")]
     WireTooLong {
-        /// The wire length, in bytes.
+        /// The length of the request as received, in bytes.
         wire_bytes: u64,
-        /// The bound, in bytes.
+        /// The maximum allowed length, in bytes.
         max: u64,
     },
 }
@@ -131,7 +134,7 @@ impl PublishFailure {
         }
     }
 
-    /// The lowest index of a failing envelope; `None` when the request as a whole fails.
+    /// Returns the lowest index of a failing envelope, or `None` if the request as a whole failed.
     #[must_use]
     pub fn index(&self) -> Option<usize> {
         match self {
@@ -141,8 +144,8 @@ impl PublishFailure {
     }
 }
 
-/// Converts an index to its wire type. It always fits: a request has at most 25 MiB, and an envelope takes at least two
-/// bytes.
+/// Converts an envelope index to its wire type. The index always fits, because a request is at most 25 MiB
+/// and each envelope takes at least two bytes.
 fn to_index(index: usize) -> u32 {
     u32::try_from(index).unwrap_or(u32::MAX)
 }
@@ -150,12 +153,13 @@ fn to_index(index: usize) -> u32 {
 impl AdmittedPublish {
     /// Decodes a publish request and admits its envelopes.
     ///
-    /// Envelopes are decoded one by one, so an error can name its index, and decoding stops at the first one over a
-    /// limit.
+    /// Envelopes are decoded one at a time, so that an error can report the failing index and decoding can
+    /// stop at the first envelope that exceeds a limit.
     ///
     /// # Errors
-    /// [`PublishFailure`]: OUT_OF_RANGE if the request is too long on the wire, otherwise as
-    /// [`AdmittedPublish::admit`].
+    ///
+    /// Returns [`PublishFailure`]: OUT_OF_RANGE if the request is too long on the wire, and otherwise the
+    /// same errors as [`AdmittedPublish::admit`].
     pub fn decode(encoded: Bytes, limits: &Limits) -> Result<AdmittedPublish, PublishFailure> {
         match AdmittedPublish::decode_prefix(encoded, limits) {
             (publish, None) => Ok(publish),
@@ -163,8 +167,11 @@ impl AdmittedPublish {
         }
     }
 
-    /// Decodes and admits envelopes up to the first failure, and returns them with that failure. One of them may still
-    /// fail a check against storage, and the lowest failing index must be reported (API-223).
+    /// Decodes and admits envelopes up to the first failure, and returns them along with that failure, if
+    /// any.
+    ///
+    /// The caller needs the earlier envelopes because one of them may still fail a check against storage, and
+    /// the lowest failing index must be reported (API-223).
     #[must_use]
     pub fn decode_prefix(encoded: Bytes, limits: &Limits) -> (AdmittedPublish, Option<PublishFailure>) {
         let mut builder = PublishBuilder::new(limits);
@@ -173,14 +180,16 @@ impl AdmittedPublish {
         (builder.finish(), failure)
     }
 
-    /// Admits a decoded request that took `wire_bytes` on the wire.
+    /// Admits the envelopes of an already decoded request, whose size on the wire was `wire_bytes`.
     ///
     /// # Errors
-    /// The first [`PublishFailure`] that applies:
+    ///
+    /// Returns the first [`PublishFailure`] that applies:
     ///
     /// 1. OUT_OF_RANGE if the request is too long on the wire;
-    /// 2. the error of the first bad envelope, whose length is checked before its content;
-    /// 3. REASON_TOO_LARGE without an index if the re-encoded request is too long or has too many topics or envelopes.
+    /// 2. the error for the first invalid envelope, whose length is checked before its content;
+    /// 3. REASON_TOO_LARGE without an index if the re-encoded request is too long or has too many topics or
+    ///    envelopes.
     pub fn admit(
         request: &PublishRequest,
         wire_bytes: u64,
@@ -193,19 +202,20 @@ impl AdmittedPublish {
         Ok(builder.finish())
     }
 
-    /// The envelopes in request order, duplicates included.
+    /// Returns the envelopes in request order, including duplicates.
     #[must_use]
     pub fn envelopes(&self) -> &[Admitted] {
         &self.envelopes
     }
 
-    /// For every envelope, the index of its first copy in this request: its own index, unless it is a duplicate.
+    /// Returns, for each envelope, the index of its first occurrence in this request. That is the envelope's
+    /// own index unless it is a duplicate.
     #[must_use]
     pub fn first_copies(&self) -> &[usize] {
         &self.first_copies
     }
 
-    /// Iterates over the first copy of each envelope, with its index, in request order.
+    /// Iterates over the first occurrence of each envelope, with its index, in request order.
     pub fn distinct(&self) -> impl Iterator<Item = (usize, &Admitted)> {
         let first_copies = self.first_copies.iter();
         self.envelopes
@@ -216,13 +226,14 @@ impl AdmittedPublish {
             .map(|(entry, _)| entry)
     }
 
-    /// The distinct topics, in the order of their bytes.
+    /// Returns the distinct topics of the envelopes, sorted by their bytes.
     #[must_use]
     pub fn topics(&self) -> BTreeSet<Topic> {
         self.envelopes.iter().map(|admitted| *admitted.topic()).collect()
     }
 
-    /// Envelopes and first copies, as [`envelopes`](Self::envelopes) and [`first_copies`](Self::first_copies).
+    /// Consumes the publish and returns its [`envelopes`](Self::envelopes) and
+    /// [`first_copies`](Self::first_copies).
     #[must_use]
     pub fn into_parts(self) -> (Vec<Admitted>, Vec<usize>) {
         (self.envelopes, self.first_copies)
@@ -238,9 +249,11 @@ fn check_wire_length(wire_bytes: u64, limits: &Limits) -> Result<(), PublishFail
     }
 }
 
-/// Rejects an identity update with more actions than fit in an envelope with a signature each. Runs before decoding,
-/// because decoded actions can take over 100 times their wire size and exhaust the isolate's memory. An envelope that
-/// is also over the size limit is reported as too large.
+/// Rejects an identity update that has more actions than could fit in an envelope if each one were signed. If
+/// the envelope also exceeds the size limit, it is reported as too large.
+///
+/// Runs before decoding, because decoded actions can take over 100 times their wire size and exhaust the
+/// isolate's memory.
 fn check_actions(index: usize, envelope: &Bytes, limits: &Limits) -> Result<(), PublishFailure> {
     let actions = count_actions(envelope) as u64;
     let max = limits.max_envelope_bytes;
@@ -302,7 +315,8 @@ impl<'a> PublishBuilder<'a> {
                 format!("the request has more than {max} envelopes"),
             ));
         }
-        // The envelope that passes this limit is kept, so that a single update gets its own error.
+        // Only earlier envelopes count here. The envelope that crosses the limit is kept, so that a single
+        // oversized update is reported with its own error.
         if self.actions > ACTIONS_MAX {
             let message = format!("the request has more than {ACTIONS_MAX} identity actions");
             return Err(PublishFailure::too_large(None, message));

@@ -1,4 +1,5 @@
-//! Tests the limits of a publish, which failure it reports, and duplicates within it.
+//! Tests the limits on a publish request, which failure is reported, and the detection of duplicates within a
+//! request.
 
 use conclave_proto::xmtp::{
     backend::v1::{
@@ -18,7 +19,7 @@ fn payload(payload: Payload) -> ClientEnvelope {
     }
 }
 
-/// A Welcome to the installation `[key; 32]` with this much data.
+/// Builds a Welcome envelope that carries `data` to the installation `[key; 32]`.
 fn welcome(key: u8, data: &[u8]) -> ClientEnvelope {
     payload(Payload::WelcomeMessage(WelcomeMessage {
         version: Some(Version::V1(V1 {
@@ -195,10 +196,10 @@ fn more_actions_than_an_envelope_can_hold_are_counted_and_not_decoded() {
         |actions| index_and_reason(&AdmittedPublish::decode(update(actions), &limits).expect_err("refused"));
     assert_eq!(failure(2_000_000), (Some(0), Reason::TooLarge));
     assert_eq!(failure(1_001), (Some(0), Reason::TooLarge));
-    // These fit the size limit, but would not with a signature on each action.
+    // These updates fit within the size limit, but would not if each action had a signature.
     assert_eq!(failure(900), (Some(0), Reason::InvalidIdentityUpdate));
     assert_eq!(failure(63), (Some(0), Reason::InvalidIdentityUpdate));
-    // Few enough to decode. Rejected because the inbox id is missing.
+    // This update has few enough actions to be decoded, and is rejected because its inbox id is missing.
     assert_eq!(failure(62), (Some(0), Reason::MalformedPayload));
 }
 
@@ -236,7 +237,7 @@ fn an_update_longer_than_an_envelope_may_be_is_too_large_however_many_actions_it
     }
 }
 
-/// A length as protobuf writes it.
+/// Encodes `bytes` as a protobuf length delimiter.
 fn length(bytes: usize) -> Vec<u8> {
     let mut out = Vec::new();
     prost::encode_length_delimiter(bytes, &mut out).expect("a vector grows as needed");

@@ -12,104 +12,109 @@ use crate::{
     topic::{Topic, TopicError, TopicKind},
 };
 
-/// `QueryRequest.queries`, `QueryNewestRequest.topics` and `SubscribeStaticRequest.topics`.
+/// The protobuf field number shared by `QueryRequest.queries`, `QueryNewestRequest.topics` and
+/// `SubscribeStaticRequest.topics`.
 const ENTRIES_FIELD_NUMBER: u32 = 1;
 
 /// A topic and the sequence id after which to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TopicPosition {
-    /// The topic.
+    /// The topic to read.
     pub topic: Topic,
-    /// The cursor, 0 to [`MAX_SEQUENCE_ID`]; 0 is the beginning.
+    /// The sequence id after which to read, from 0 to [`MAX_SEQUENCE_ID`]. A cursor of 0 reads from the start
+    /// of the topic.
     pub cursor: u64,
 }
 
-/// A validated Query.
+/// A validated Query request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReadPlan {
-    /// Every topic once, in the order of its first mention, with the lowest cursor given for it (API-242).
+    /// The distinct topics in order of first appearance, each with the lowest cursor requested for it
+    /// (API-242).
     pub positions: Vec<TopicPosition>,
-    /// The most envelopes in the page, over all topics: the effective limit (API-241).
+    /// The effective page size: the maximum number of envelopes to return across all topics (API-241).
     pub limit: u32,
 }
 
-/// A validated QueryNewest.
+/// A validated QueryNewest request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewestPlan {
-    /// Every topic once, in the order of its first mention.
+    /// The distinct topics, in order of first appearance.
     pub topics: Vec<Topic>,
-    /// Whether results carry the envelope beside its metadata.
+    /// Whether each result includes the envelope as well as its metadata.
     pub include_full_envelope: bool,
 }
 
-/// Why a read or stream request is rejected. Every variant is INVALID_ARGUMENT.
+/// The reason that a read or stream request was rejected. Every variant is reported as INVALID_ARGUMENT.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RequestFailure {
     /// The request does not decode.
     #[error("the request does not decode: {0}")]
     Undecodable(#[from] prost::DecodeError),
-    /// There are more entries than a limit allows. Entries count before repeated topics are merged.
+    /// The request has more entries than a limit allows. Entries are counted before repeated topics are
+    /// merged.
     #[error("{field} has {count} entries, more than {limit}, {max}")]
     TooMany {
-        /// The field of the request.
+        /// The name of the request field that has too many entries.
         field: &'static str,
-        /// How many entries it has.
+        /// The number of entries in the field.
         count: usize,
-        /// The key of the limit.
+        /// The name of the limit that was exceeded.
         limit: &'static str,
-        /// Its value.
+        /// The maximum number of entries allowed.
         max: u32,
     },
     /// An entry has a malformed topic (TOPIC-003).
     #[error("{field} {index}: {error}")]
     Topic {
-        /// The field of the request.
+        /// The name of the request field that contains the entry.
         field: &'static str,
         /// The index of the entry.
         index: usize,
-        /// What is wrong with it.
+        /// The reason that the topic is malformed.
         error: TopicError,
     },
     /// A cursor is greater than [`MAX_SEQUENCE_ID`].
     #[error("{field} {index}: the cursor is greater than 9223372036854775807")]
     Cursor {
-        /// The field of the request.
+        /// The name of the request field that contains the entry.
         field: &'static str,
         /// The index of the entry.
         index: usize,
     },
-    /// A Query names a key package topic (API-243).
+    /// A Query request includes a key package topic, which cannot be paged (API-243).
     #[error("queries {index}: key package topics are not paged, only their newest envelope is read")]
     KeyPackageTopic {
         /// The index of the entry.
         index: usize,
     },
-    /// A static stream without topics (API-260).
+    /// A SubscribeStatic request has no topics (API-260).
     #[error("topics is empty")]
     NoTopics,
-    /// A stream request names the same topic twice (API-251, API-260).
+    /// A stream request lists the same topic twice (API-251, API-260).
     #[error("{field} {index}: the topic is named more than once")]
     RepeatedTopic {
-        /// The field of the request.
+        /// The name of the request field that contains the repeated topic.
         field: &'static str,
-        /// The index of the later entry.
+        /// The index of the entry that repeats the topic.
         index: usize,
     },
-    /// The id of an Update is 0 or not greater than the one before (API-251).
+    /// An Update frame's id is 0, or is not greater than the previous update's id (API-251).
     #[error("the id of the update is {id}, and the one before it was {previous}")]
     UpdateId {
-        /// The id of this update.
+        /// The id of the rejected update.
         id: u64,
-        /// The id of the update before, or 0.
+        /// The id of the previous update, or 0 if there was none.
         previous: u64,
     },
 }
 
 impl ReadPlan {
-    /// Decodes and validates a Query. Counts the entries before decoding them.
+    /// Decodes and validates a Query request. Entries are counted before decoding, to bound memory use.
     ///
     /// # Errors
-    /// As [`parse_queries`], and [`RequestFailure::Undecodable`].
+    ///
+    /// Returns the same errors as [`parse_queries`], or [`RequestFailure::Undecodable`].
     pub fn decode(encoded: Bytes, limits: &Limits) -> Result<ReadPlan, RequestFailure> {
         check_entries("queries", &encoded, "max_query_topics", limits.max_query_topics)?;
         parse_queries(&QueryRequest::decode(encoded)?, limits)
@@ -117,10 +122,11 @@ impl ReadPlan {
 }
 
 impl NewestPlan {
-    /// Decodes and validates a QueryNewest. Counts the entries before decoding them.
+    /// Decodes and validates a QueryNewest request. Entries are counted before decoding, to bound memory use.
     ///
     /// # Errors
-    /// As [`parse_newest`], and [`RequestFailure::Undecodable`].
+    ///
+    /// Returns the same errors as [`parse_newest`], or [`RequestFailure::Undecodable`].
     pub fn decode(encoded: Bytes, limits: &Limits) -> Result<NewestPlan, RequestFailure> {
         let (limit, max) = if limits.max_newest_metadata_topics >= limits.max_newest_full_topics {
             ("max_newest_metadata_topics", limits.max_newest_metadata_topics)
@@ -132,10 +138,12 @@ impl NewestPlan {
     }
 }
 
-/// Reads a Query.
+/// Validates a Query request and merges its repeated topics.
 ///
 /// # Errors
-/// [`RequestFailure`] when it has too many entries, or an entry is malformed or names a key package topic.
+///
+/// Returns [`RequestFailure`] if there are too many entries, or if an entry is malformed or refers to a key
+/// package topic.
 pub fn parse_queries(request: &QueryRequest, limits: &Limits) -> Result<ReadPlan, RequestFailure> {
     check_count(
         "queries",
@@ -162,10 +170,12 @@ pub fn parse_queries(request: &QueryRequest, limits: &Limits) -> Result<ReadPlan
     })
 }
 
-/// Validates a QueryNewest.
+/// Validates a QueryNewest request and merges its repeated topics.
 ///
 /// # Errors
-/// [`RequestFailure`] if a topic is malformed or there are too many. The limit depends on `include_full_envelope`.
+///
+/// Returns [`RequestFailure`] if a topic is malformed or there are too many topics. The limit depends on
+/// `include_full_envelope`.
 pub fn parse_newest(request: &QueryNewestRequest, limits: &Limits) -> Result<NewestPlan, RequestFailure> {
     let (limit, max) = if request.include_full_envelope {
         ("max_newest_full_topics", limits.max_newest_full_topics)
@@ -192,7 +202,8 @@ pub fn parse_newest(request: &QueryNewestRequest, limits: &Limits) -> Result<New
     })
 }
 
-/// Returns the page size of a Query (API-241).
+/// Returns the page size for a Query: the default if `requested` is 0, otherwise `requested` capped at the
+/// maximum (API-241).
 fn effective_limit(requested: u32, limits: &Limits) -> u32 {
     match requested {
         0 => limits.default_query_limit,
@@ -217,7 +228,8 @@ pub(super) fn check_count(
     Ok(())
 }
 
-/// Checks the number of entries without decoding the request. The entries are always field 1.
+/// Checks that a request has at most `max` entries, without decoding it. The entries are always in protobuf
+/// field 1.
 pub(super) fn check_entries(
     field: &'static str,
     encoded: &Bytes,

@@ -1,4 +1,5 @@
-//! Validates SubscribeStatic requests and the Update frames of a Subscribe stream (contract sections 5 and 7).
+//! Validates SubscribeStatic requests and the Update frames of a Subscribe stream (contract sections 5 and
+//! 7).
 
 use std::collections::BTreeSet;
 
@@ -14,14 +15,14 @@ use super::{
 };
 use crate::{limits::Limits, topic::Topic};
 
-/// A validated SubscribeStatic.
+/// A validated SubscribeStatic request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StaticPlan {
-    /// At least one topic, each once, in request order.
+    /// The topics to subscribe to and their cursors, in request order. Never empty, and free of duplicates.
     pub positions: Vec<TopicPosition>,
 }
 
-/// A validated Update of a Subscribe stream.
+/// A validated Update frame from a Subscribe stream.
 ///
 /// The session must still limit the total number of topics and the rate of updates.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,20 +36,24 @@ pub struct UpdatePlan {
 }
 
 impl StaticPlan {
-    /// Decodes and validates a SubscribeStatic. Counts the entries before decoding them.
+    /// Decodes and validates a SubscribeStatic request. Entries are counted before decoding, to bound memory
+    /// use.
     ///
     /// # Errors
-    /// As [`parse_static`], and [`RequestFailure::Undecodable`].
+    ///
+    /// Returns the same errors as [`parse_static`], or [`RequestFailure::Undecodable`].
     pub fn decode(encoded: Bytes, limits: &Limits) -> Result<StaticPlan, RequestFailure> {
         check_entries("topics", &encoded, "max_static_topics", limits.max_static_topics)?;
         parse_static(&SubscribeStaticRequest::decode(encoded)?, limits)
     }
 }
 
-/// Reads a SubscribeStatic.
+/// Validates a SubscribeStatic request.
 ///
 /// # Errors
-/// [`RequestFailure`] when it has no topics or too many, or one is malformed or named twice (API-260).
+///
+/// Returns [`RequestFailure`] if there are no topics or too many, or if a topic is malformed or listed twice
+/// (API-260).
 pub fn parse_static(request: &SubscribeStaticRequest, limits: &Limits) -> Result<StaticPlan, RequestFailure> {
     check_count(
         "topics",
@@ -69,17 +74,20 @@ pub fn parse_static(request: &SubscribeStaticRequest, limits: &Limits) -> Result
     Ok(StaticPlan { positions })
 }
 
-/// `SubscribeRequest.update`.
+/// The protobuf field number of `SubscribeRequest.update`.
 const UPDATE_FIELD_NUMBER: u32 = 1;
-/// `Update.adds`.
+/// The protobuf field number of `Update.adds`.
 const ADDS_FIELD_NUMBER: u32 = 2;
-/// `Update.removes`.
+/// The protobuf field number of `Update.removes`.
 const REMOVES_FIELD_NUMBER: u32 = 3;
 
-/// Decodes a request frame of a Subscribe stream. The entries of an update are counted before they are decoded.
+/// Decodes a request frame from a Subscribe stream. An update's entries are counted before decoding, to bound
+/// memory use.
 ///
 /// # Errors
-/// [`RequestFailure::Undecodable`], and [`RequestFailure::TooMany`] for an update with more entries than it may have.
+///
+/// Returns [`RequestFailure::Undecodable`] if the frame does not decode, or [`RequestFailure::TooMany`] if an
+/// update has more entries than the limits allow.
 pub fn decode_frame(encoded: Bytes, limits: &Limits) -> Result<SubscribeRequest, RequestFailure> {
     let mut adds = 0;
     let mut removes = 0;
@@ -102,11 +110,12 @@ fn check_update_counts(adds: usize, removes: usize, limits: &Limits) -> Result<(
     )
 }
 
-/// Validates an Update. `previous` is the id of the last accepted update, or 0 if there is none.
+/// Validates an Update frame. `previous` is the id of the last accepted update, or 0 if there is none.
 ///
 /// # Errors
-/// [`RequestFailure`] if the id does not increase, there are too many entries, an entry is malformed, or a topic
-/// appears twice (API-251).
+///
+/// Returns [`RequestFailure`] if the id does not increase, there are too many entries, an entry is malformed,
+/// or a topic appears twice (API-251).
 pub fn parse_update(update: &Update, previous: u64, limits: &Limits) -> Result<UpdatePlan, RequestFailure> {
     if update.id <= previous {
         return Err(RequestFailure::UpdateId {

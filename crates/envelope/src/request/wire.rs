@@ -1,7 +1,8 @@
 //! Counts and splits the entries of a protobuf request without decoding them.
 //!
-//! An empty entry takes two bytes on the wire but 30 to 100 times as much once decoded. So a request within the size
-//! limit could exhaust the isolate's memory, unless its entries are counted first or decoded one by one.
+//! An empty entry takes two bytes on the wire but 30 to 100 times as much once decoded, so a request within
+//! the size limit could exhaust the isolate's memory unless its entries are counted first or decoded one at a
+//! time.
 
 use bytes::{Buf as _, Bytes};
 use prost::{
@@ -9,14 +10,14 @@ use prost::{
     encoding::{self, DecodeContext},
 };
 
-/// `ClientEnvelope.identity_update`.
+/// The protobuf field number of `ClientEnvelope.identity_update`.
 const IDENTITY_UPDATE_FIELD_NUMBER: u32 = 4;
-/// `IdentityUpdate.actions`.
+/// The protobuf field number of `IdentityUpdate.actions`.
 const ACTIONS_FIELD_NUMBER: u32 = 1;
 
-/// Iterates over the still encoded entries of a repeated message field, and skips other fields.
+/// An iterator over the undecoded entries of a repeated protobuf message field. Other fields are skipped.
 ///
-/// If the enclosing message is malformed, yields one error and ends.
+/// If the enclosing message is malformed, the iterator yields one error and then ends.
 #[derive(Debug)]
 pub struct Entries {
     rest: Bytes,
@@ -24,7 +25,7 @@ pub struct Entries {
 }
 
 impl Entries {
-    /// The entries of the field `field_number` in the message `encoded`.
+    /// Creates an iterator over the entries of field `field_number` in the message `encoded`.
     pub fn new(encoded: Bytes, field_number: u32) -> Entries {
         Entries {
             rest: encoded,
@@ -65,8 +66,8 @@ pub(super) fn count_entries(encoded: &Bytes, field_number: u32) -> usize {
         .count()
 }
 
-/// Counts the identity actions that decoding an envelope would allocate. That includes the actions of an update that a
-/// later payload replaces, because the decoder builds them before it sees the replacement.
+/// Counts the identity actions that decoding an envelope would allocate. That includes the actions of an
+/// update that a later payload replaces, because the decoder builds them before it sees the replacement.
 pub(super) fn count_actions(envelope: &Bytes) -> usize {
     Entries::new(envelope.clone(), IDENTITY_UPDATE_FIELD_NUMBER)
         .flatten()

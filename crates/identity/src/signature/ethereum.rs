@@ -6,7 +6,7 @@ use sha3::{Digest as _, Keccak256};
 use super::SignatureError;
 use crate::identifier::{ADDRESS_BYTES, EthereumAddress, MemberIdentifier};
 
-/// The length of r, s and v, in bytes.
+/// The length of a recoverable ECDSA signature (r, s and v), in bytes.
 pub const SIGNATURE_BYTES: usize = 65;
 
 /// Returns the Keccak-256 of the ERC-191 prefix, the message's length in decimal, and the message.
@@ -20,12 +20,12 @@ pub fn personal_message_hash(message: &[u8]) -> [u8; 32] {
         .into()
 }
 
-/// Recovers the account that signed `hash`. A signature of another text recovers a different account, so the caller
-/// must compare the result with the expected signer.
+/// Recovers the account that signed `hash`. A signature of another text recovers a different account, so the
+/// caller must compare the result with the expected signer.
 ///
 /// # Errors
-/// [`SignatureError`] if the length is not 65 bytes, v is not 0, 1, 27 or 28, r or s is out of range, or recovery
-/// fails.
+/// [`SignatureError`] if the length is not 65 bytes, v is not 0, 1, 27 or 28, r or s is out of range, or
+/// recovery fails.
 pub(super) fn verify(hash: &[u8; 32], bytes: &[u8]) -> Result<MemberIdentifier, SignatureError> {
     let bytes: &[u8; SIGNATURE_BYTES] = bytes
         .try_into()
@@ -43,7 +43,7 @@ pub(super) fn verify(hash: &[u8; 32], bytes: &[u8]) -> Result<MemberIdentifier, 
     Ok(MemberIdentifier::Ethereum(address_of(&key)))
 }
 
-/// The last 20 bytes of the Keccak-256 of the key's coordinates.
+/// Returns the Ethereum address of `key`: the last 20 bytes of the Keccak-256 of its coordinates.
 fn address_of(key: &VerifyingKey) -> EthereumAddress {
     let point = key.to_sec1_point(false);
     // Skip the tag byte of the uncompressed point.

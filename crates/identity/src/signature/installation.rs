@@ -7,15 +7,15 @@ use sha2::Sha512;
 use super::SignatureError;
 use crate::identifier::MemberIdentifier;
 
-/// The context of every signature of an identity update.
+/// The Ed25519ph context string with which installations sign identity updates.
 pub const CONTEXT: &[u8] = b"IDENTITY UPDATE SIGNATURE";
 
-/// Verifies a signature of a prehashed text. To match other validators of the log, it uses cofactorless verification
-/// and accepts small-order keys.
+/// Verifies an installation's signature over a prehashed text, and returns the signer. Uses cofactorless
+/// verification and accepts small-order keys, to match other validators of the log.
 ///
 /// # Errors
-/// [`SignatureError`] if the key is not a 32-byte curve point, or the signature is not 64 bytes long or does not
-/// verify.
+/// [`SignatureError`] if the key is not a 32-byte curve point, or the signature is not 64 bytes long or does
+/// not verify.
 pub(super) fn verify(
     prehash: &Sha512,
     signature: &RecoverableEd25519Signature,

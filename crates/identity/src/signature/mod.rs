@@ -1,5 +1,5 @@
-//! Verifies an update's signatures and derives the signer, replay key and chain of each (IDENT-030, IDENT-031). Start
-//! at `SignedText::check`.
+//! Verifies an update's signatures and derives the signer, replay key and chain of each (IDENT-030,
+//! IDENT-031). Start at `SignedText::check`.
 //!
 //! - [`ethereum`]: a recoverable ECDSA signature of an account (ERC-191);
 //! - [`installation`]: Ed25519ph with a context;
@@ -21,34 +21,37 @@ use sha2::{Digest as _, Sha256, Sha512};
 
 use crate::{identifier::MemberIdentifier, signature::wallet::WalletQuestion};
 
-/// Identifies one approval: a signer and the text it signed. An inbox accepts each key in one update only (IDENT-090).
+/// The key that protects against replaying an approval: a hash of the signer and the signed text. An inbox
+/// accepts each key in only one update (IDENT-090).
 ///
-/// The bytes of the signature are left out on purpose. Anyone can put a wallet's signature into a new ERC-6492 wrapper,
-/// so a revoked installation could make its old approval look new.
+/// The signature bytes are deliberately excluded. Anyone can put a wallet's signature into a new ERC-6492
+/// wrapper, so a revoked installation could otherwise make its old approval look new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ReplayKey([u8; 32]);
 
-/// A signature that verifies.
+/// The facts established by verifying a signature: its signer, replay key and chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedSignature {
-    /// The signer. Its variant follows the kind of signature, so comparing signers also checks that kind.
+    /// The signer. The variant is determined by the kind of signature, so comparing signers also checks that
+    /// kind.
     pub signer: MemberIdentifier,
-    /// Prevents a later update from reusing this approval.
+    /// The key that prevents a later update from reusing this approval.
     pub replay_key: ReplayKey,
-    /// The EIP-155 number of a wallet's chain; none for every other kind.
+    /// The EIP-155 chain id for a wallet signature, or `None` for any other kind.
     pub chain_id: Option<u64>,
 }
 
-/// A signature that passed all checks that need no chain.
+/// A signature that has passed every check that can be done locally, without querying a blockchain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckedSignature {
-    /// The result. For a wallet, trust it only after the chain confirms `question`.
+    /// The verification result. For a wallet signature, trust it only after the blockchain has confirmed
+    /// `question`.
     pub verified: VerifiedSignature,
-    /// The check that a chain must still make. Set only for wallets.
+    /// The check that must still be run on a blockchain. Set only for wallet signatures.
     pub question: Option<WalletQuestion>,
 }
 
-/// A signature that does not verify or cannot be read.
+/// The error for a signature that is malformed or does not verify.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SignatureError {
     /// The signature is malformed.
@@ -70,7 +73,7 @@ pub struct SignedText {
 }
 
 impl SignedText {
-    /// Wraps a text.
+    /// Prepares `text` for verifying signatures against it.
     #[must_use]
     pub fn new(text: String) -> SignedText {
         SignedText {
@@ -82,7 +85,7 @@ impl SignedText {
         }
     }
 
-    /// The hash that accounts and wallets sign (ERC-191, version 0x45).
+    /// Returns the hash that Ethereum accounts and wallets sign (ERC-191, version 0x45).
     #[must_use]
     pub fn personal_message_hash(&self) -> &[u8; 32] {
         self.personal_message_hash
@@ -94,12 +97,12 @@ impl SignedText {
         self.prehash.get_or_init(|| Sha512::new_with_prefix(&self.text))
     }
 
-    /// The WebAuthn challenge: the whole text in base64url without padding.
+    /// Returns the WebAuthn challenge: the whole text in base64url without padding.
     fn challenge(&self) -> &str {
         self.challenge.get_or_init(|| URL_SAFE_NO_PAD.encode(&self.text))
     }
 
-    /// The replay key of every signature of this text by `signer`.
+    /// Returns the replay key shared by all of `signer`'s signatures over this text.
     #[must_use]
     pub fn replay_key(&self, signer: &MemberIdentifier) -> ReplayKey {
         let (kind, key): (u8, &[u8]) = match signer {
@@ -107,14 +110,16 @@ impl SignedText {
             MemberIdentifier::Installation(key) => (1, key),
             MemberIdentifier::Passkey(key) => (2, key),
         };
-        // Only the last part varies in length, so different pairs never give the same input.
+        // Only the last field varies in length, so different pairs of text and signer never produce the same
+        // hash input.
         let hash = Sha256::new_with_prefix(self.digest)
             .chain_update([kind])
             .chain_update(key);
         ReplayKey(hash.finalize().into())
     }
 
-    /// Verifies a signature of the text. For a wallet, only checks the format and prepares the question for its chain.
+    /// Verifies a signature over the text. For a wallet signature, only checks the format and prepares the
+    /// query that the caller must run on the blockchain.
     ///
     /// # Errors
     /// [`SignatureError`] if the signature is malformed or does not verify.

@@ -1,7 +1,7 @@
 //! Verifies signatures of passkeys: WebAuthn assertions over P-256.
 //!
-//! An assertion only proves possession of the key. The ceremony type, relying party, flags, counter and origin may have
-//! any value.
+//! An assertion only proves possession of the key. The ceremony type, relying party, flags, counter and
+//! origin may have any value.
 
 use conclave_proto::xmtp::identity::associations::RecoverablePasskeySignature;
 use p256::ecdsa::{Signature, VerifyingKey, signature::Verifier as _};
@@ -11,10 +11,11 @@ use sha2::{Digest as _, Sha256};
 use super::SignatureError;
 use crate::identifier::MemberIdentifier;
 
-/// The lengths of a compressed and an uncompressed SEC1 point, in bytes. No other key can become a member.
+/// The valid lengths of a passkey's public key, in bytes: a compressed or an uncompressed SEC1 point. A key
+/// of any other length cannot become a member.
 pub const KEY_BYTES: [usize; 2] = [33, 65];
 
-/// The required members of the client data. Others are ignored.
+/// The required fields of the WebAuthn client data JSON. Other fields are ignored.
 #[derive(Deserialize)]
 struct ClientData<'a> {
     #[serde(borrow)]
@@ -26,8 +27,8 @@ struct ClientData<'a> {
 /// Verifies an assertion for a challenge.
 ///
 /// # Errors
-/// [`SignatureError`] if the client data is not a UTF-8 JSON object with this challenge and an origin, the key is not a
-/// curve point, or the signature is not DER or does not verify.
+/// [`SignatureError`] if the client data is not a UTF-8 JSON object with this challenge and an origin, the
+/// key is not a curve point, or the signature is not DER or does not verify.
 pub(super) fn verify(
     challenge: &str,
     signature: &RecoverablePasskeySignature,
@@ -53,7 +54,8 @@ pub(super) fn verify(
 }
 
 fn read_client_data(json: &[u8]) -> Option<ClientData<'_>> {
-    // serde does not check the encoding of members that it skips, and it would read a list as a struct.
+    // Check for UTF-8 and a JSON object first, because serde does not validate the encoding of fields that it
+    // skips, and would accept an array as a struct.
     let json = str::from_utf8(json).ok()?;
     json.trim_ascii_start()
         .starts_with('{')
@@ -61,7 +63,8 @@ fn read_client_data(json: &[u8]) -> Option<ClientData<'_>> {
         .flatten()
 }
 
-/// Parses a compressed or uncompressed SEC1 point. The library accepts more forms, but other validators do not.
+/// Parses a compressed or uncompressed SEC1 point. The `p256` crate accepts further encodings, which are
+/// rejected here to match other validators.
 fn read_key(bytes: &[u8]) -> Option<VerifyingKey> {
     let [compressed, whole] = KEY_BYTES;
     let length = match bytes.first()? {

@@ -1,7 +1,8 @@
-//! Parses signatures of smart contract wallets (IDENT-060 to 062), which only a chain can verify.
+//! Parses signatures of smart contract wallets (IDENT-060 to 062), which can be verified only on a
+//! blockchain.
 //!
-//! Each signature becomes a [`WalletQuestion`]. The caller runs ERC-6492 validation at the named block and passes the
-//! results back as [`WalletVerdicts`].
+//! Each signature becomes a [`WalletQuestion`]. The caller runs ERC-6492 validation at the specified block
+//! and passes the results back as [`WalletVerdicts`].
 
 use bytes::Bytes;
 use conclave_proto::xmtp::identity::associations::SmartContractWalletSignature;
@@ -9,24 +10,25 @@ use conclave_proto::xmtp::identity::associations::SmartContractWalletSignature;
 use super::SignatureError;
 use crate::identifier::{ADDRESS_BYTES, EthereumAddress};
 
-/// The longest wallet signature in an identity update, in bytes (IDENT-093).
+/// Maximum length of a wallet signature in an identity update, in bytes (IDENT-093).
 pub const MAX_SIGNATURE_BYTES: usize = 47_232;
 
-/// How much older than the chain's head the block in a new update may be, in seconds (IDENT-062).
+/// Maximum age, relative to the chain's head, of the block that a new update's wallet signature refers to, in
+/// seconds (IDENT-062).
 pub const MAX_BLOCK_AGE_SECONDS: u64 = 1800;
 
 /// A CAIP-10 account on an EIP-155 chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct AccountId {
-    /// The EIP-155 number of the chain.
+    /// The EIP-155 chain id.
     pub chain_id: u64,
-    /// The account.
+    /// The account's address.
     pub address: EthereumAddress,
 }
 
 impl AccountId {
-    /// Reads `eip155:<number>:<address>`. The number is canonical decimal; the address may have letters of either case.
-    /// `None` for any other text.
+    /// Parses `eip155:<number>:<address>`, where the number is canonical decimal and the address may be in
+    /// either case. Returns `None` for any other text.
     #[must_use]
     pub fn parse(text: &str) -> Option<AccountId> {
         let (number, address) = text.strip_prefix("eip155:")?.split_once(':')?;
@@ -39,7 +41,8 @@ impl AccountId {
     }
 }
 
-/// A wallet signature to check on a chain. The wallet's answer for a given block never changes.
+/// A query to run on a blockchain to check a wallet signature. The wallet's answer for a given block never
+/// changes.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct WalletQuestion {
     /// The claimed signer.
@@ -55,19 +58,20 @@ pub struct WalletQuestion {
 /// The result of checking a wallet signature on its chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum WalletVerdict {
-    /// The wallet accepts the signature at a block that is fresh.
+    /// The wallet accepts the signature, and the block is recent enough.
     Valid,
     /// The wallet rejects the signature.
     Invalid,
-    /// The block is ahead of the head or too old ([`is_fresh`]).
+    /// The block is ahead of the chain's head or too old ([`is_fresh`]).
     BlockNotFresh,
-    /// No verdict: no route to the chain, or the call failed. Not a rejection (API-231).
+    /// The signature could not be checked, because the deployment has no node for the chain or the call
+    /// failed. This is not a rejection (API-231).
     Unavailable,
 }
 
-/// Answers to the questions of an update.
+/// A source of on-chain verification results for an update's wallet signatures.
 pub trait WalletVerdicts {
-    /// The verdict on a question. [`WalletVerdict::Unavailable`] when there is none.
+    /// Returns the verdict for `question`, or [`WalletVerdict::Unavailable`] if there is none.
     fn verdict(&self, question: &WalletQuestion) -> WalletVerdict;
 }
 
@@ -80,24 +84,25 @@ impl<F: Fn(&WalletQuestion) -> WalletVerdict> WalletVerdicts for F {
 /// The number and time of a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Block {
-    /// Its height.
+    /// The block height.
     pub number: u64,
-    /// When it was made, in seconds since the Unix epoch.
+    /// The block's timestamp, in seconds since the Unix epoch.
     pub timestamp_seconds: u64,
 }
 
-/// Whether `block` is at or shortly before `head` (IDENT-062). Checked only for new updates, not stored ones.
+/// Returns whether `block` is no later than the chain's `head` and at most `MAX_BLOCK_AGE_SECONDS` older
+/// (IDENT-062). Checked only for new updates, not stored ones.
 #[must_use]
 pub const fn is_fresh(head: Block, block: Block) -> bool {
     block.number <= head.number
         && head.timestamp_seconds.saturating_sub(block.timestamp_seconds) <= MAX_BLOCK_AGE_SECONDS
 }
 
-/// Turns a wallet's signature of a hash into the question for its chain.
+/// Builds the blockchain query that checks a wallet's signature over `hash`.
 ///
 /// # Errors
 /// [`SignatureError::Unreadable`] for a malformed account id, the zero address, or a signature longer than
-/// [`MAX_SIGNATURE_BYTES`] (IDENT-093). Clients reject these whatever a chain answers.
+/// [`MAX_SIGNATURE_BYTES`] (IDENT-093). Clients reject these regardless of the chain's verdict.
 pub(super) fn question(
     hash: [u8; 32],
     signature: &SmartContractWalletSignature,

@@ -1,7 +1,7 @@
 //! Applies an update to an inbox's state (IDENT-002 to 005, 011 to 013, 040 to 046, 080 to 083, 090 to 092).
 //!
-//! An update applies completely or not at all. Several actions of one update may share a signature, but a later update
-//! may not reuse it (IDENT-090). So replay keys are recorded only after the last action.
+//! Updates are atomic. Replay keys are recorded only after the last action, because several actions in one
+//! update may share a signature, whereas a later update must not reuse it (IDENT-090).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,10 +14,10 @@ use crate::{
     update::{Action, Update},
 };
 
-/// A rule of the association state that an update breaks: REASON_INVALID_IDENTITY_UPDATE.
+/// The rule of the association state that an update violates. Reported as REASON_INVALID_IDENTITY_UPDATE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StateError {
-    /// The inbox already exists (IDENT-011).
+    /// The update creates an inbox that already exists (IDENT-011).
     #[error("the inbox exists already")]
     Exists,
     /// The log's first action does not create the inbox (IDENT-011).
@@ -26,37 +26,39 @@ pub enum StateError {
     /// The update's inbox id differs from the id derived from the log (IDENT-003).
     #[error("the inbox id of the update is not the one its log derives")]
     WrongInbox,
-    /// The signer signed the same text for an earlier update (IDENT-090).
+    /// A signature is a replay: the same signer signed the same text in an earlier update (IDENT-090).
     #[error("an earlier update has a signature of the same text by the same signer")]
     Replayed,
-    /// The signer is not the new or first member (IDENT-012, IDENT-031).
+    /// The identifier that is being added, or that creates the inbox, did not sign the action (IDENT-012,
+    /// IDENT-031).
     #[error("the identifier to be associated did not sign")]
     NotSignedByNew,
-    /// Signed by neither a member nor the recovery identifier (IDENT-040).
+    /// An addition is authorised by neither a member nor the recovery identifier (IDENT-040).
     #[error("the signer is neither a member nor the recovery identifier")]
     UnknownSigner,
-    /// A member would add itself (IDENT-040).
+    /// An identifier authorises its own addition (IDENT-040).
     #[error("a member cannot add itself")]
     AddsItself,
-    /// Already a member (IDENT-040).
+    /// The identifier being added is already a member (IDENT-040).
     #[error("the identifier is a member already")]
     IsMember,
-    /// An installation would add an installation (IDENT-041).
+    /// An installation tries to add another installation (IDENT-041).
     #[error("an installation cannot add an installation")]
     InstallationAddsInstallation,
-    /// Not signed by the recovery identifier (IDENT-043, IDENT-045).
+    /// A revocation or a change of recovery identifier is not signed by the current recovery identifier
+    /// (IDENT-043, IDENT-045).
     #[error("the signer is not the recovery identifier")]
     NotRecovery,
     /// The new recovery identifier is not a current member (IDENT-091).
     #[error("the new recovery identifier is not a member")]
     RecoveryNotMember,
-    /// The signature's chain differs from the one recorded for its signer (IDENT-046, IDENT-092).
+    /// The signature's chain id differs from the one recorded for its signer (IDENT-046, IDENT-092).
     #[error("the signature names another chain than the one recorded")]
     OtherChain,
-    /// A claim that no member signed (IDENT-081).
+    /// A handle claim is not signed by a member (IDENT-081).
     #[error("the signer of the claim is not a member")]
     ClaimNotByMember,
-    /// The inbox has reached the limit on claims (IDENT-080).
+    /// The inbox has reached the limit on handle claims (IDENT-080).
     #[error("the inbox has made {MAX_CLAIMS_PER_INBOX} claims")]
     TooManyClaims,
 }
@@ -71,10 +73,10 @@ pub struct Applied {
 }
 
 impl AssociationState {
-    /// Applies a verified update. `before` is `None` for the first update of a log.
+    /// Applies a verified update to the state `before`, which is `None` for the first update in a log.
     ///
     /// # Errors
-    /// [`StateError`] for the first rule that an action breaks.
+    /// [`StateError`] for the first rule that an action violates.
     pub fn apply(
         before: Option<AssociationState>,
         update: &Update<VerifiedSignature>,
@@ -191,7 +193,8 @@ impl AssociationState {
         if self.members.contains_key(new_member) {
             return Err(StateError::IsMember);
         }
-        // The recovery identifier keeps its chain while it is revoked, and must rejoin on that chain (IDENT-092).
+        // A recovery identifier keeps its chain id after it is revoked as a member, and must rejoin on the
+        // same chain (IDENT-092).
         self.check_chain(new)?;
         if existing.signer.is_installation() && new_member.is_installation() {
             return Err(StateError::InstallationAddsInstallation);
@@ -206,8 +209,8 @@ impl AssociationState {
         self.check_chain(signature)
     }
 
-    /// Checks that a signature names the chain recorded for its signer, or no chain if none was recorded (IDENT-046).
-    /// The same address can have another owner on another chain.
+    /// Checks that a signature's chain id matches the one recorded for its signer, or is absent if the signer
+    /// joined without one (IDENT-046). The same address can belong to someone else on another chain.
     fn check_chain(&self, signature: &VerifiedSignature) -> Result<(), StateError> {
         let member = self.members.get(&signature.signer);
         let as_member = member.is_none_or(|member| member.chain_id == signature.chain_id);

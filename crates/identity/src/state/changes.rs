@@ -10,16 +10,16 @@ use crate::{
     lookup::{IdentifierKey, LookupKind},
 };
 
-/// How an association changed.
+/// How an identifier's association with an inbox changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Change {
-    /// The update made the identifier a member. The association gets the update's sequence id.
+    /// The update made the identifier a member. The association takes the update's sequence id.
     Added,
-    /// The identifier was a member before the update and is not after it.
+    /// The identifier was a member before the update and no longer is.
     Revoked,
 }
 
-/// The change of one identifier's association with the inbox of an update.
+/// A change that an update makes to one identifier's association with the inbox.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AssociationChange {
     /// The identifier's lookup key.

@@ -13,23 +13,24 @@ pub use changes::{AssociationChange, Change};
 
 use crate::{handle::Handle, identifier::MemberIdentifier, signature::ReplayKey};
 
-/// Records how a member was added.
+/// The record of how a member was added to an inbox.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
     /// The identifier that added this member. `None` for the inbox's creator.
     pub adder: Option<MemberIdentifier>,
     /// The client timestamp of the update that added the member, in nanoseconds since the Unix epoch.
     pub client_timestamp_ns: u64,
-    /// The chain, if the member joined with a wallet signature. Its later signatures must match (IDENT-046).
+    /// The chain id, if the member joined with a wallet signature. The member's later signatures must use the
+    /// same chain (IDENT-046).
     pub chain_id: Option<u64>,
 }
 
-/// A handle the inbox claimed. Never revoked.
+/// A handle claimed by the inbox. Claims are never revoked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// The handle.
+    /// The claimed handle.
     pub handle: Handle,
-    /// The index of its update in the inbox's log.
+    /// The index, in the inbox's log, of the update that made the claim.
     pub entry: usize,
 }
 
@@ -54,31 +55,33 @@ impl AssociationState {
         &self.inbox_id
     }
 
-    /// How many updates led to this state.
+    /// Returns the number of updates applied.
     #[must_use]
     pub const fn entries(&self) -> usize {
         self.entries
     }
 
-    /// The members. There may be none left.
+    /// Returns the inbox's current members. The map is empty if all of them have been revoked.
     #[must_use]
     pub const fn members(&self) -> &BTreeMap<MemberIdentifier, Member> {
         &self.members
     }
 
-    /// Returns the identifier that may revoke members and name its successor, even if it is no longer a member.
+    /// Returns the recovery identifier, which may revoke members and appoint its successor even if it is no
+    /// longer a member.
     #[must_use]
     pub const fn recovery(&self) -> &MemberIdentifier {
         &self.recovery
     }
 
-    /// The chain recorded for the recovery identifier.
+    /// Returns the chain id recorded for the recovery identifier, if any.
     #[must_use]
     pub const fn recovery_chain_id(&self) -> Option<u64> {
         self.recovery_chain_id
     }
 
-    /// The claims, in the order of the log. The last is the handle that clients show (IDENT-082, IDENT-083).
+    /// Returns the inbox's handle claims, in log order. Clients display the handle of the last one
+    /// (IDENT-082, IDENT-083).
     #[must_use]
     pub fn claims(&self) -> &[Claim] {
         &self.claims

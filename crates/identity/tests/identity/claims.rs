@@ -1,4 +1,4 @@
-//! Tests handle claims: who may sign, how many are allowed, and the checks that only a backend makes.
+//! Tests handle claims: who may sign, how many are allowed, and the checks that only the backend performs.
 
 use conclave_identity::{
     HandleOwner, HandlePolicy, Refusal, WalletVerdict, inbox_id, state::StateError, update::StructureError,

@@ -23,7 +23,7 @@ struct Ethereum {
     text: usize,
     hash: String,
     signature: String,
-    /// `None` if the signature must be rejected.
+    /// The expected signer, or `None` if the signature must be rejected.
     signer: Option<String>,
 }
 

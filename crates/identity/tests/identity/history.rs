@@ -10,7 +10,8 @@ use prost::Message as _;
 
 use crate::support::{Account, Installation, Log, Passkey, Signer, Step, replay, update};
 
-/// A log of this many updates.
+/// Builds a log of `entries` updates, and returns it with the account that created the inbox and the inbox
+/// id.
 fn log_of(entries: u8) -> (Log, Account, String) {
     let owner = Account::new(1);
     let inbox = inbox_id::derive(&owner.identifier(), 0);
@@ -167,7 +168,7 @@ fn a_cache_keeps_within_its_budget_and_forgets_the_least_used() {
         .collect();
     let one = replayed(&log.history[..1], &mut StateCache::new(0));
     let state = std::sync::Arc::new(one);
-    // Room for two.
+    // The budget fits exactly two entries.
     let mut cache = StateCache::new(2 * (state.approximate_bytes() + 256));
     cache.put(prefix_hashes[0], state.clone());
     cache.put(prefix_hashes[1], state.clone());
@@ -194,7 +195,8 @@ proptest! {
         let Ok(damaged) = conclave_proto::xmtp::identity::associations::IdentityUpdate::decode(&bytes[..]) else {
             return Ok(());
         };
-        // Some damage is harmless: v has two encodings, and fields that are neither signed nor checked can change.
+        // Some corruption is harmless: an ECDSA signature's `v` has two encodings, and fields that are
+        // neither signed nor checked can change.
         let admitted = Log::default().publish(&damaged).is_ok();
         let same_text = conclave_identity::update::Update::parse(&damaged).ok().map(|update| update.signature_text())
             == conclave_identity::update::Update::parse(&sound).ok().map(|update| update.signature_text());

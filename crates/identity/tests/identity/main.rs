@@ -1,5 +1,5 @@
-//! Tests identity updates through the public API: published vectors, other implementations, and a violation of each
-//! rule.
+//! Tests identity updates through the public API: published vectors, other implementations, and a violation
+//! of each rule.
 
 mod claims;
 mod differential;

@@ -10,7 +10,8 @@ use conclave_identity::{
 };
 use proptest::prelude::*;
 
-/// Two accounts, two passkeys, two installations, and a wallet's account.
+/// Maps `number` to one of seven test identifiers: two accounts, two passkeys, two installations and a
+/// wallet's account.
 fn identifier(number: u8) -> MemberIdentifier {
     let key = vec![number; 33].into();
     match number {
@@ -118,7 +119,7 @@ proptest! {
             prop_assert_eq!(applied.state.entries(), state.entries() + 1);
             prop_assert!(applied.state.claims().starts_with(state.claims()), "claims are never revoked");
             state = applied.state;
-            // The same update again is a replay.
+            // Applying the same update again is a replay and must fail.
             prop_assert!(AssociationState::apply(Some(state.clone()), &update).is_err());
         }
     }

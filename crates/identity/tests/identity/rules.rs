@@ -76,7 +76,7 @@ fn an_addition_names_one_who_signs_and_is_no_member() {
         state_error(&mut log, &inbox, 6, &[Step::Add(&stranger, &owner)]),
         StateError::IsMember
     );
-    // The signature of another account in place of the new member's.
+    // Replace the new member's signature with the existing member's.
     let mut forged = update(&inbox, 7, &[Step::Add(&Account::new(3), &owner)]);
     if let Some(Kind::Add(add)) = &mut forged.actions[0].kind {
         add.new_member_signature = add.existing_member_signature.clone();
@@ -159,7 +159,7 @@ fn only_the_recovery_identifier_revokes_and_names_its_successor() {
     log.publish(&update(&inbox, 8, &[Step::Revoke(member.identifier(), &next)]))
         .expect("it revokes");
     assert!(log.members().is_empty());
-    // It can also add a member to the empty inbox.
+    // The recovery identifier can also add a member to an empty inbox.
     log.publish(&update(&inbox, 9, &[Step::Add(&owner, &next)]))
         .expect("it adds");
     assert_eq!(log.members(), [owner.identifier().to_string()]);

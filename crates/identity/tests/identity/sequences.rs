@@ -26,7 +26,7 @@ pub(crate) fn named(name: &str) -> IdentityUpdate {
     update
 }
 
-/// A log with these updates, each of which must be accepted.
+/// Builds a log from the named updates. Panics if any is rejected.
 fn log_of(names: &[&str]) -> Log {
     let mut log = Log::default();
     for name in names {
@@ -87,7 +87,7 @@ fn unsound_sequences_are_refused_for_their_reason() {
         (&["U1"][..], "U2", Reason::InvalidIdentityUpdate),
         (&[], "U3", Reason::InvalidIdentityUpdate),
         (&["U2", "U3", "U4"], "U5_old", Reason::InvalidIdentityUpdate),
-        // Recovery would move to an account that is not a member (IDENT-091).
+        // The new recovery identifier is an account that is not a member (IDENT-091).
         (&["U2"], "U4", Reason::InvalidIdentityUpdate),
         (&["U2"], "U3x", Reason::InvalidIdentityUpdate),
         (&["U2", "U3", "U7"], "U3_alias", Reason::InvalidIdentityUpdate),

@@ -1,4 +1,5 @@
-//! Tests smart contract wallets: chains, verdicts, and that an outage is not a rejection.
+//! Tests smart contract wallet signatures: chain ids, verdicts, and that a chain outage is not treated as a
+//! rejection.
 
 use conclave_identity::{
     Candidate, EthereumAddress, IdentityFailure, MemberIdentifier, Refusal, WalletVerdict, inbox_id,
@@ -135,7 +136,7 @@ fn a_wallet_signs_on_the_chain_it_was_added_on() {
     assert_eq!(error(&mut log, 4, Step::Claim("alice", &there)), other_chain);
     log.publish(&update(&inbox, 5, &[Step::Add(&Account::new(2), &here)]))
         .expect("sound");
-    // It stays the recovery identifier, with its chain, after it is revoked as a member.
+    // After it is revoked as a member, the wallet remains the recovery identifier and keeps its chain id.
     log.publish(&update(&inbox, 6, &[Step::Revoke(here.identifier(), &here)]))
         .expect("sound");
     assert_eq!(
@@ -189,7 +190,7 @@ fn a_revoked_recovery_identifier_rejoins_only_on_the_chain_of_its_role() {
     }
 }
 
-/// A wallet that gives the same bytes as its signature of every text.
+/// A wallet that returns the same signature bytes for every text.
 struct FixedBytes(Wallet, Vec<u8>);
 
 impl Signer for FixedBytes {
@@ -239,7 +240,8 @@ fn an_approval_is_used_once_however_it_is_encoded() {
     let rewrapped = [(&owner, 1), (&member, 2)].map(|(wallet, byte)| FixedBytes(wallet.clone(), vec![byte]));
     for step in actions(&rewrapped[0], &rewrapped[1]) {
         let mut replay = update(&inbox, 2, &[step]);
-        // Fractions of a second are not signed, so they must not make an approval new either.
+        // Fractions of a second are not signed, so changing them must not make a replayed approval look new
+        // either.
         replay.client_timestamp_ns += 1;
         assert_eq!(
             refusal(log.publish(&replay)),

@@ -1,4 +1,4 @@
-//! Tests the text of a caller, and who is charged.
+//! Tests the text form of caller ids, and who is charged for a request.
 
 use proptest::prelude::*;
 

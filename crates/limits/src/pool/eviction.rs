@@ -1,11 +1,14 @@
-//! Evicts readers and unfinished transfers, to make room for a call (docs/decisions/0047-who-pays.md).
+//! Evicts readers (streams and responses being sent to a client) and unfinished transfers, to free memory for
+//! a call (docs/decisions/0047-who-pays.md).
 //!
-//! Network buffers hide a reader's progress, so for some seconds a slow reader looks like a stalled one. A caller's own
-//! readers get little patience. Those of other callers get much more, unless they fill half of their caller's quota.
+//! Network buffers hide a reader's progress, so for several seconds a slow reader looks like a stalled one. A
+//! caller can evict its own readers after a short grace period. Other callers' readers get a much longer one,
+//! unless their unread output fills more than half of their caller's quota.
 //!
-//! An upload's progress is visible, so a stalled one gets little patience from anybody. But it is cheap to keep a
-//! transfer moving, or a stream read. So if the pool is still short, the caller that holds most loses one (longest queue
-//! drop).
+//! An upload's progress is visible, so any caller can evict a stalled upload after the short grace period.
+//! However, an attacker can cheaply keep a transfer moving or keep reading a stream. If the pool is still
+//! short, the caller that holds the most therefore loses a transfer or reader even though it has not stalled
+//! (longest queue drop).
 
 use std::{
     collections::BTreeMap,
@@ -14,37 +17,42 @@ use std::{
 
 use super::{Holder, Lease, Pool, SMALL_PART, State};
 
-/// A reader that has taken nothing for this long is *stalled*. It is shorter than the time that a call waits for room.
+/// How long a client may go without progress before its stream, response or upload counts as *stalled*.
+/// Shorter than the time for which a call waits for memory.
 const STALLED_NS: u64 = 2_000_000_000;
-/// After this long, any caller may evict it. In this time, a link of 70 kB a second carries the largest frame.
+/// How long a stream or response may go unread before any caller can evict it. This is long enough to send
+/// the largest frame over a 70 kB/s link.
 const STALLED_FOR_OTHERS_NS: u64 = 30_000_000_000;
 
-/// How much of a reader's output is freed.
+/// How much of a stream's or response's buffered output an eviction frees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Eviction {
-    /// A message that is half sent may stay, so that a status can follow it.
+    /// Frees the queued output, but may keep a partly sent message so that a status can still follow it.
     Queue,
-    /// Nothing stays.
+    /// Frees all output, including a partly sent message.
     All,
 }
 
-/// A *reader*, which is a stream or a response that its client takes, or a [`Transfer`](super::Transfer).
+/// A holder of pool memory that can be evicted: either a *reader* (a stream or response that a client is
+/// reading) or a [`Transfer`](super::Transfer).
 ///
-/// Its methods run during another request, so they must do no I/O and wake no task.
+/// The methods are called while another request is running, so they must not perform I/O or wake any task.
 pub trait Evictable {
-    /// Since when the client has taken none of the waiting output, or has not moved its upload. `None` if nothing waits.
+    /// Returns the time since which the client has made no progress in reading the pending output or sending
+    /// its upload, or `None` if nothing is waiting on the client.
     fn unread_since_ns(&self) -> Option<u64>;
 
-    /// When this transfer began. `None` for a reader.
+    /// Returns the time at which this transfer started, or `None` for a stream or response.
     fn transfer_begun_ns(&self) -> Option<u64> {
         None
     }
 
-    /// Frees the output, and shrinks its lease.
+    /// Frees buffered data to the extent given by `eviction`, and shrinks the lease accordingly.
     fn evict(&self, eviction: Eviction);
 }
 
-/// Whether a client that last moved at `since_ns` counts as stalled. Both times are in nanoseconds.
+/// Returns whether a client that last made progress at `since_ns` counts as stalled. Both times are in
+/// nanoseconds.
 #[must_use]
 pub const fn has_stalled(since_ns: u64, now_ns: u64) -> bool {
     has_lasted(since_ns, STALLED_NS, now_ns)
@@ -54,30 +62,35 @@ const fn has_lasted(since_ns: u64, duration_ns: u64, now_ns: u64) -> bool {
     now_ns.saturating_sub(since_ns) >= duration_ns
 }
 
-/// Something that can be evicted, with the units of its lease.
+/// A candidate for eviction, with the size of its lease.
 struct Victim {
     units: u64,
     output: Rc<dyn Evictable>,
 }
 
-/// What another caller can lose although it has not stalled.
+/// A competing caller, with the readers and transfers that can be evicted from it even though they have not
+/// stalled.
 struct Rival {
-    /// Its units, less those of the victims that are chosen.
+    /// The units that the caller holds, minus those of the victims already chosen.
     held: u64,
-    /// The largest is last.
+    /// The caller's remaining eviction candidates, sorted with the largest last.
     victims: Vec<Victim>,
 }
 
 impl Lease {
-    /// Lets other leases evict `output`, whose memory this lease counts.
+    /// Allows other leases to evict `output`, whose memory this lease accounts for.
     pub fn set_evictable(&mut self, output: Weak<dyn Evictable>) {
         self.output = Some(output);
         self.resize(self.units);
     }
 
-    /// As [`Lease::try_resize`], but first evicts as many readers and transfers as it needs: its caller's own before
-    /// those of others, the longest stalled first, and then those of the caller that holds most. It evicts none if all
-    /// their memory is not enough, and takes at `most` this much from each. A guest evicts only guests.
+    /// Like [`Lease::try_resize`], but evicts as many readers and transfers as necessary to make the lease
+    /// fit.
+    ///
+    /// Stalled ones are evicted first, longest stalled first, and the caller's own before other callers'.
+    /// Next come those of the caller that holds the most. Nothing is evicted if all candidates together would
+    /// not free enough. `most` limits how much is freed from each victim, and a guest can evict only from
+    /// guests.
     #[must_use]
     pub fn try_resize_evicting(&mut self, units: u64, spare: u64, most: Eviction, now_ns: u64) -> bool {
         if self.try_resize(units, spare) {
@@ -106,7 +119,9 @@ impl Lease {
 }
 
 impl State {
-    /// What the lease `id` of `caller` may evict: the caller's own, and that of others. Each list is in the order of eviction.
+    /// Chooses the victims to evict so that lease `id` of `caller` can acquire `needed` more units. Returns
+    /// the caller's own victims and those of other callers, each in eviction order. Both lists are empty if
+    /// eviction cannot free enough.
     fn plan_eviction(&self, caller: &Holder, id: u64, needed: u64, now_ns: u64) -> [Vec<Victim>; 2] {
         let own = self.evictable(id, |holder| holder == caller);
         let (mut own, _) = split_stalled(own.map(|(_, victim)| victim).collect(), STALLED_NS, now_ns);
@@ -115,7 +130,8 @@ impl State {
         if self.room_after(caller, own_units, 0) >= needed {
             return [own, Vec::new()];
         }
-        // No other caller's memory helps a caller at its own quota, so its calls must not sort everybody's streams.
+        // Evicting from other callers cannot help a caller that has reached its own quota, so return early
+        // instead of sorting everyone's streams on each of its calls.
         let in_reach = if caller.is_guest {
             self.used_by_guests
         } else {
@@ -126,7 +142,8 @@ impl State {
         }
         let (mut others, mut rivals) = self.stalled_and_rivals(caller, id, now_ns);
         let mut other_units = units_of(&others);
-        // The list ends as soon as it is enough. A half-sent frame gives way late, and nobody behind it must pay for that.
+        // Stop adding victims as soon as they suffice. Partly sent frames are freed only in a second pass
+        // over the list, so any surplus victim would needlessly lose its queue in the first.
         let wanted = self.held_by(caller).saturating_add(needed);
         while self.room_after(caller, own_units, other_units) < needed {
             let largest = rivals
@@ -142,7 +159,8 @@ impl State {
         [own, others]
     }
 
-    /// What other callers can lose to the lease `id` of `caller`: all that has stalled, the longest first, and the rest.
+    /// Returns what lease `id` of `caller` could evict from other callers: the stalled victims, longest
+    /// stalled first, and the remaining candidates grouped by caller.
     fn stalled_and_rivals(&self, caller: &Holder, id: u64, now_ns: u64) -> (Vec<Victim>, Vec<Rival>) {
         let is_in_reach = |holder: &Holder| holder != caller && (holder.is_guest || !caller.is_guest);
         let mut by_holder: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -161,7 +179,8 @@ impl State {
         (all_stalled, rivals)
     }
 
-    /// All that the lease `id` could evict from the wanted holders, if it had a reason.
+    /// Returns every eviction candidate, stalled or not, whose holder matches `is_wanted`, excluding lease
+    /// `id` itself.
     fn evictable(
         &self,
         id: u64,
@@ -177,8 +196,9 @@ impl State {
             })
     }
 
-    /// How long the readers among one caller's `victims` may stall before others evict them. A caller that leaves more
-    /// than half of its quota unread is the cause of the shortage, and gets little patience.
+    /// Returns how long the readers among one caller's `victims` may stall before other callers can evict
+    /// them. A caller whose stalled readers hold more than half of its quota is causing the shortage, so it
+    /// gets the short grace period.
     fn patience_ns(&self, victims: &[Victim], now_ns: u64) -> u64 {
         let unread = victims.iter().filter(|Victim { output, .. }| {
             let since_ns = output.unread_since_ns();
@@ -192,8 +212,12 @@ impl State {
         }
     }
 
-    /// A caller that has `held` units can lose a transfer that is not new. Only a large caller can lose a reader: in a pool
-    /// that is full of ordinary users, that would only make them take turns at reconnecting.
+    /// Builds the `Rival` for a caller that holds `held` units, keeping only the `victims` that may be
+    /// evicted without having stalled.
+    ///
+    /// A transfer qualifies once it is `STALLED_NS` old. A reader qualifies only if the caller holds a large
+    /// share, because in a pool full of ordinary users, evicting readers would only make them take turns
+    /// reconnecting.
     fn rival(&self, held: u64, mut victims: Vec<Victim>, now_ns: u64) -> Rival {
         let average = self.used / self.by_caller.len().max(1) as u64;
         let is_large = held > self.capacity / SMALL_PART && held >= average;
@@ -207,7 +231,8 @@ impl State {
 }
 
 impl Rival {
-    /// Gives up its largest victim, so that few clients lose anything.
+    /// Removes and returns this caller's largest victim. Evicting the largest first affects the fewest
+    /// clients.
     fn lose_largest(&mut self) -> Option<Victim> {
         let victim = self.victims.pop()?;
         self.held -= victim.units;
@@ -215,7 +240,8 @@ impl Rival {
     }
 }
 
-/// Returns the `victims` that have stalled for too long, and the others. `patience_ns` is that time for a reader.
+/// Partitions `victims` into those that have stalled for too long and the rest. The threshold is
+/// `patience_ns` for a reader and `STALLED_NS` for a transfer.
 fn split_stalled(victims: Vec<Victim>, patience_ns: u64, now_ns: u64) -> (Vec<Victim>, Vec<Victim>) {
     victims.into_iter().partition(|Victim { output, .. }| {
         let patience_ns = output.transfer_begun_ns().map_or(patience_ns, |_| STALLED_NS);
@@ -236,7 +262,7 @@ mod tests {
     use crate::CallerId;
 
     const SECOND_NS: u64 = 1_000_000_000;
-    /// Each caller's quota is 1,000.
+    /// The test pool's capacity, which gives each caller a quota of 1,000.
     const CAPACITY: u64 = 3_000;
     const HALF_SENT: u64 = 50;
 
@@ -258,9 +284,10 @@ mod tests {
         }
     }
 
-    /// Gives a pool its `readers`, each as (caller, units, unread since). Then the caller "a" asks for `units` at
-    /// `now_s`. Returns whether it got them, and what each reader has left. A caller whose name begins with "calls" has
-    /// running calls in place of a reader.
+    /// Fills a pool with `readers`, each given as (caller, units, unread since), and then has caller "a"
+    /// request `units` at `now_s`. Returns whether the request succeeded and how many units each reader has
+    /// left. An entry whose caller name starts with "calls" represents running calls, which cannot be
+    /// evicted.
     fn ask(readers: &[(&str, u64, Option<u64>)], units: u64, now_s: u64) -> (bool, Vec<u64>) {
         ask_at_most(Eviction::All, readers, units, now_s)
     }

@@ -1,5 +1,5 @@
-//! Memory that is held for as long as a client takes to send or to fetch something. The client chooses that time, so
-//! every such lease can be evicted. `eviction` has the rules.
+//! Memory held for the duration of an upload or download. The client controls that duration, so every such
+//! lease can be evicted. See `eviction` for the rules.
 
 use std::{
     cell::{Cell, RefCell},
@@ -8,34 +8,38 @@ use std::{
 
 use super::{Evictable, Eviction, Lease};
 
-/// An upload has moved when this many more bytes have arrived. Single bytes must not keep a large upload alive.
+/// The number of bytes that must arrive for an upload to count as making progress, so that a trickle of
+/// single bytes cannot keep a large upload alive.
 const PROGRESS_BYTES: u64 = 8 << 10;
 
-/// An unfinished upload or download: a lease, and the buffer `B` that it counts. Eviction drops both at once. It wakes
-/// nobody, so the owner must ask [`Transfer::is_evicted`] from time to time.
+/// An unfinished upload or download: a lease and the buffer `B` that it accounts for. Eviction drops both
+/// immediately but wakes no task, so the code that drives the transfer must poll [`Transfer::is_evicted`]
+/// periodically.
 #[derive(Debug)]
 pub struct Transfer<B>(Rc<Shared<B>>);
 
 #[derive(Debug)]
 struct Shared<B> {
-    /// `None` after an eviction.
+    /// The lease and its buffer, or `None` once the transfer has been evicted or finished.
     held: RefCell<Option<(Lease, B)>>,
     begun_ns: u64,
     phase: Cell<Phase>,
-    /// A milder eviction leaves this transfer alone.
+    /// The weakest level of eviction that affects this transfer.
     evicted_by: Eviction,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Phase {
-    /// No byte is expected from the client, so it cannot stall.
+    /// No data is expected from the client, so the transfer cannot stall.
     Paused,
-    /// The upload last moved at `moved_ns`, and `bytes` have arrived since.
+    /// Waiting for data from the client. The upload last made progress at `moved_ns`, and `bytes` more have
+    /// arrived since.
     Receiving { moved_ns: u64, bytes: u64 },
 }
 
 impl<B: 'static> Transfer<B> {
-    /// Starts an upload into `buffer`. It is paused until the first [`Transfer::received`].
+    /// Starts an upload into `buffer`. The upload is paused, and so cannot stall, until the first call to
+    /// [`Transfer::received`].
     #[must_use]
     pub fn upload(lease: Lease, buffer: B, now_ns: u64) -> Self {
         Self::new(lease, buffer, Eviction::Queue, now_ns)
@@ -53,13 +57,15 @@ impl<B: 'static> Transfer<B> {
         }))
     }
 
-    /// Calls `change` with the lease and the buffer. Returns `None` after an eviction. `change` must grow no other lease.
+    /// Calls `change` with the lease and the buffer, or returns `None` if the transfer has been evicted.
+    /// `change` must not grow any other lease.
     pub fn with<T>(&self, change: impl FnOnce(&mut Lease, &mut B) -> T) -> Option<T> {
         let mut held = self.0.held.borrow_mut();
         held.as_mut().map(|(lease, buffer)| change(lease, buffer))
     }
 
-    /// Records that `bytes` have arrived, and that the client must send more.
+    /// Records that `bytes` more bytes have arrived, and that the server is waiting for the client to send
+    /// more.
     pub fn received(&self, bytes: u64, now_ns: u64) {
         self.0.phase.set(match self.0.phase.get() {
             Phase::Receiving {
@@ -76,18 +82,20 @@ impl<B: 'static> Transfer<B> {
         });
     }
 
-    /// Records that the server expects no byte for now, for example because it waits for room.
+    /// Suspends stall detection while the server expects no data, for example because it is waiting for
+    /// memory.
     pub fn pause(&self) {
         self.0.phase.set(Phase::Paused);
     }
 
-    /// Whether the transfer has lost its memory.
+    /// Returns whether the transfer's lease and buffer have been dropped by an eviction.
     #[must_use]
     pub fn is_evicted(&self) -> bool {
         self.0.held.borrow().is_none()
     }
 
-    /// Takes out the lease, which nobody can evict from now on, and the buffer. Returns `None` after an eviction.
+    /// Ends the transfer and returns its buffer and its lease, which can no longer be evicted. Returns `None`
+    /// if the transfer has already been evicted.
     pub fn finish(&self) -> Option<(Lease, B)> {
         let (mut lease, buffer) = self.0.held.take()?;
         lease.output = None;
@@ -97,8 +105,8 @@ impl<B: 'static> Transfer<B> {
 }
 
 impl Transfer<()> {
-    /// Starts a download. It cannot resume, and network buffers hide its progress. So it never counts as stalled, and
-    /// gives way only to [`Eviction::All`].
+    /// Starts a download. A download never counts as stalled, because network buffers hide its progress, and
+    /// only [`Eviction::All`] evicts it, because it cannot be resumed.
     #[must_use]
     pub fn download(lease: Lease, now_ns: u64) -> Self {
         Self::new(lease, (), Eviction::All, now_ns)

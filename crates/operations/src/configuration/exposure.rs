@@ -1,4 +1,5 @@
-//! Decides which web pages may call a deployment, and whether other machines may call it without a credential.
+//! Decides which web pages may call a deployment, and whether remote machines may call it without a
+//! credential.
 
 use std::net::IpAddr;
 
@@ -7,12 +8,13 @@ use conclave_url::Origin;
 
 use crate::configuration::{Settings, Warning};
 
-/// The operator's choice of who can reach the deployment.
+/// The operator's settings for who can reach the deployment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Exposure {
-    /// Whether other machines are served although credentials are off.
+    /// Whether remote machines are served even when authentication is off.
     pub(super) is_open: bool,
-    /// If unset, a public request may come from any page, and a request from this machine only from a local page.
+    /// The allowed web origins. If unset, a public request may come from any page, but a request from this
+    /// machine only from a local page.
     pub(super) origins: Option<Vec<Allowed>>,
 }
 
@@ -26,27 +28,30 @@ pub(super) enum Allowed {
     Subdomains(Origin),
 }
 
-/// Where a request came from, and where it was sent.
+/// The source and destination of an incoming request, as needed for the access checks.
 #[derive(Clone, Copy, Debug)]
 pub struct Arrival<'a> {
-    /// The absolute URL, as the runtime normalises it.
+    /// The request's absolute URL, as normalised by the runtime.
     pub url: &'a str,
     /// The `origin` header. Only browsers send it.
     pub origin: Option<&'a str>,
-    /// The client's address, if the platform reports it.
+    /// The client's IP address, if the platform reports it.
     pub address: Option<IpAddr>,
-    /// The result of [`is_forwarded`].
+    /// Whether the request passed through a proxy, as determined by [`is_forwarded`].
     pub is_forwarded: bool,
-    /// The result of [`is_embedded`].
+    /// Whether a browser sent the request for an element, for a navigation or without CORS, as determined by
+    /// [`is_embedded`].
     pub is_embedded: bool,
-    /// Whether the app's own `authenticate` judges the request. It may read cookies, which a browser adds to the requests
-    /// of any page.
+    /// Whether the request is authenticated by the app's own `authenticate` hook. The hook may read cookies,
+    /// which a browser attaches no matter which page makes the request.
     pub has_app_login: bool,
 }
 
-/// Whether a request's headers show that a proxy has passed it on. `header` returns the value for a name in lower case.
+/// Returns whether a request's headers show that it passed through a proxy. `header` looks up a header by its
+/// lowercase name.
 pub fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
-    // Development servers name the host that they serve, and no client.
+    // Development servers set `x-forwarded-host` to their own local host without identifying a client, so
+    // only a public host counts.
     let is_public = |host: String| !leads_to_this_machine(&format!("http://{host}"));
     ["forwarded", "via", "x-forwarded-for", "x-real-ip"]
         .into_iter()
@@ -55,8 +60,9 @@ pub fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
         || header("x-forwarded-proto").is_some_and(|scheme| scheme != "http")
 }
 
-/// Whether a browser has sent a request for an element such as `<img>`, for a navigation, or without CORS. Any page can
-/// cause such a request, and it need not name its origin. No client sends one. `header` is as for [`is_forwarded`].
+/// Returns whether a browser sent the request for an element such as `<img>`, for a navigation, or without
+/// CORS. Any page can trigger such a request, possibly without an `origin` header, and a real client never
+/// sends one. `header` is as for [`is_forwarded`].
 pub fn is_embedded(header: impl Fn(&str) -> Option<String>) -> bool {
     header("sec-fetch-dest")
         .is_some_and(|destination| !["empty", "websocket"].contains(&destination.as_str()))
@@ -64,8 +70,9 @@ pub fn is_embedded(header: impl Fn(&str) -> Option<String>) -> bool {
 }
 
 impl Arrival<'_> {
-    /// A stranger can send `host: localhost`, a hostile page can point its own name at this machine, and a proxy on this
-    /// machine calls for anybody. So the host and the address must both be local, and no proxy may show.
+    /// Returns whether the request came directly from this machine. The host and the client address must both
+    /// be local, with no sign of a proxy, because a remote caller can send `host: localhost`, a hostile page
+    /// can point its own domain at this machine, and a local proxy forwards requests from anyone.
     fn is_local(&self) -> bool {
         leads_to_this_machine(self.url) && self.has_local_address() && !self.is_forwarded
     }
@@ -75,17 +82,18 @@ impl Arrival<'_> {
             .is_none_or(|address| address.to_canonical().is_loopback())
     }
 
-    /// Whether a browser on this machine may have sent the request. A page chooses the host and can add forwarding
-    /// headers, so those prove nothing. Only a certificate proves a public name.
+    /// Returns whether the request may have come from a browser on this machine. A page chooses the host and
+    /// can add forwarding headers, so neither proves anything. A public host name is only trusted if a TLS
+    /// certificate vouches for it.
     fn may_be_from_local_browser(&self) -> bool {
         let has_certified_name =
             Origin::of(self.url).is_ok_and(|own| own.is_https() && own.public_domain().is_some());
         self.has_local_address() && !has_certified_name
     }
 
-    /// Whether the deployment itself served the page. A hostile page can point its own name at the deployment (DNS
-    /// rebinding), so a name counts only with a certificate. Behind a proxy that ends TLS, an `https` page calls an
-    /// `http` URL.
+    /// Returns whether `origin` is the deployment's own origin. A hostile page can point its own domain at
+    /// the deployment (DNS rebinding), so a domain name is only trusted over TLS. The schemes may differ:
+    /// behind a TLS-terminating proxy, an `https` page calls an `http` URL.
     fn is_own(&self, origin: &str) -> bool {
         let (Ok(page), Ok(own)) = (origin.parse::<Origin>(), Origin::of(self.url)) else {
             return false;
@@ -96,7 +104,8 @@ impl Arrival<'_> {
 }
 
 impl Settings {
-    /// The warning for a deployment that received this request. A Worker learns its address only from requests.
+    /// Returns a warning if this request shows that the deployment is publicly reachable with authentication
+    /// off. This is checked per request because a Worker has no other way to learn its own address.
     #[must_use]
     pub fn warning_at(&self, arrival: &Arrival<'_>) -> Option<Warning> {
         let warning = if self.exposure.is_open {
@@ -109,8 +118,9 @@ impl Settings {
         (self.credentials.is_none() && !arrival.is_local()).then_some(warning)
     }
 
-    /// Checks a caller whom the app's `authenticate` does not know, where credentials are off. This machine is no exception,
-    /// so that an app behaves in development as it will when it is deployed.
+    /// Checks whether to serve a caller that the app's `authenticate` hook does not recognise, when
+    /// credentials are disabled. Local callers are not exempt, so that an app behaves the same in development
+    /// as in production.
     ///
     /// # Errors
     /// UNAUTHENTICATED unless the deployment is open.
@@ -121,12 +131,12 @@ impl Settings {
         Err(Status::unauthenticated("the caller is not logged in to the app"))
     }
 
-    /// Checks where a call or a WebSocket comes from. Call it before anything is charged: the caller's address would
-    /// pay for what a foreign page has asked.
+    /// Checks that a call or WebSocket comes from an allowed machine and origin. Call this before charging
+    /// any limit, or the caller's IP address would be charged for requests made by a third-party page.
     ///
     /// # Errors
-    /// UNAVAILABLE for a public request if credentials are off and the deployment is not open. PERMISSION_DENIED for a
-    /// page whose origin is not allowed, and for an [embedded](is_embedded) request.
+    /// UNAVAILABLE for a public request if authentication is off and the deployment is not open.
+    /// PERMISSION_DENIED for a page whose origin is not allowed, and for an [embedded](is_embedded) request.
     pub fn check_arrival(&self, arrival: &Arrival<'_>) -> Result<(), Status> {
         if let Some(warning @ Warning::NotOpen) = self.warning_at(arrival) {
             return Err(Status::unavailable(warning.to_string()));
@@ -140,7 +150,8 @@ impl Settings {
             return Ok(());
         };
         let is_allowed = match &self.exposure.origins {
-            // With `*`, any page could act with its visitor's cookie.
+            // Ignore `*` if the app has its own login, because any page could then act with its visitor's
+            // cookie.
             Some(allowed) => allowed
                 .iter()
                 .filter(|allowed| !(arrival.has_app_login && **allowed == Allowed::Any))
@@ -158,7 +169,8 @@ impl Settings {
 }
 
 impl Allowed {
-    /// Parses a comma-separated list. `self` adds nothing, because the deployment's own origin is allowed anyway.
+    /// Parses a comma-separated list of origins. The entry `self` is skipped, because the deployment's own
+    /// origin is always allowed.
     pub(super) fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         let parse = |entry: &str| {
             Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| {

@@ -1,13 +1,14 @@
-//! Reads all variables of a deployment at once and validates them together, so none is applied unless all are valid.
+//! Reads and validates all of a deployment's variables together, so that none is applied unless all are
+//! valid.
 //!
-//! The input is names and values, from any platform. The output is [`Settings`], or an error that names the bad
-//! variable.
+//! The input is a platform-independent list of names and values. The output is [`Settings`], or an error that
+//! identifies the invalid variable.
 //!
 //! - [`variables`]: the list of variables, and the setting that each controls;
 //! - [`Warning`]: settings that work but are unsafe;
-//! - [`Exposure`]: which pages and machines may call;
+//! - [`Exposure`]: which web pages and machines may call the deployment;
 //! - [`Tokens`]: who may read the metrics and run commands;
-//! - [`Settings::summary`]: what the operator is shown;
+//! - [`Settings::summary`]: the overview shown to the operator;
 //! - `parse`: parsers for values.
 //!
 //! `docs/configuration.md` describes the variables for operators. A test checks it against the code.
@@ -42,21 +43,21 @@ pub use warnings::Warning;
 /// The prefix of every Conclave variable.
 pub const PREFIX: &str = "CONCLAVE_";
 
-/// The longest answer to GetConfiguration, in bytes (CONF-009).
+/// The maximum size of the GetConfiguration response, in bytes (CONF-009).
 pub const PUBLISHED_BYTES_MAX: usize = 65_536;
 
 /// The validated settings of a deployment.
 #[derive(Debug)]
 pub struct Settings {
-    /// The backend's settings. It publishes and enforces the same values (CONF-069).
+    /// The backend's settings. The backend enforces the same values that it publishes (CONF-069).
     pub backend: Rc<Configuration>,
     /// The Registry's settings.
     pub registry: RegistryConfiguration,
-    /// Where objects are created.
+    /// Where Cloudflare creates the deployment's Durable Objects.
     pub placement: Placement,
     /// The credentials that callers must present, if authentication is on.
     pub credentials: CredentialConfiguration,
-    /// Which pages and machines may call.
+    /// Which web pages and machines may call the deployment.
     pub exposure: Exposure,
     /// The settings for logs and metrics.
     pub operations: Operations,
@@ -67,7 +68,8 @@ pub struct Settings {
 pub struct Operations {
     /// Whether a line is written to the log for each request (OPS-018).
     pub request_logger: bool,
-    /// The tokens for the metrics and the operator's commands. Each is off without its token.
+    /// The bearer tokens for the metrics and the operator's commands. Each feature is disabled unless a token
+    /// for it is set.
     pub tokens: Tokens,
 }
 
@@ -88,13 +90,13 @@ pub enum ConfigurationError {
     Variable {
         /// The variable's name.
         name: String,
-        /// What is wrong with it, for the operator's log.
+        /// What is wrong with the variable, for the operator's log.
         reason: String,
     },
     /// The GetConfiguration response would be too large.
     #[error("the public configuration would have {bytes} bytes, more than {PUBLISHED_BYTES_MAX}")]
     TooLarge {
-        /// Its length, in bytes.
+        /// The size of the encoded response, in bytes.
         bytes: usize,
     },
 }
@@ -104,18 +106,18 @@ pub enum ConfigurationError {
 pub enum Value {
     /// A string.
     Text(String),
-    /// Something else, such as a list.
+    /// A value that cannot be read as a string, such as a list.
     Other,
 }
 
 impl Settings {
-    /// Builds the settings, with defaults for unset variables. Ignores names that do not begin with [`PREFIX`].
-    /// `now_ns`, in nanoseconds since the Unix epoch, is used to check that the expiry of an envelope stored now does
-    /// not overflow (OPS-020).
+    /// Builds the settings, using defaults for unset variables and ignoring names that do not start with
+    /// [`PREFIX`]. `now_ns`, in nanoseconds since the Unix epoch, is used to check that the expiry of an
+    /// envelope stored now does not overflow (OPS-020).
     ///
     /// # Errors
-    /// Fails if a variable is unknown, malformed, out of range or in conflict with another, or if the identifier is not
-    /// set (CONF-002).
+    /// Fails if a variable is unknown, malformed, out of range or in conflict with another, or if the
+    /// identifier is not set (CONF-002).
     pub fn from_variables<N: AsRef<str>>(
         variables: impl IntoIterator<Item = (N, Value)>,
         now_ns: u64,

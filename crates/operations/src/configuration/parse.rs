@@ -5,7 +5,7 @@ use std::{fmt::Display, str::FromStr};
 use conclave_crypto::{AgentName, base64url};
 use conclave_identity::Handle;
 
-/// The longest identifier, in bytes (CONF-002).
+/// The maximum length of a deployment's identifier, in bytes (CONF-002).
 pub(crate) const IDENTIFIER_BYTES_MAX: usize = 256;
 
 /// Parses a deployment's identifier (CONF-002).
@@ -44,7 +44,7 @@ pub(crate) fn number(value: &str, min: u32, max: u32) -> Result<u32, String> {
         .ok_or_else(|| format!("{number} is not {min} to {max}"))
 }
 
-/// Parses a type that has its own text form.
+/// Parses a value with its type's `FromStr` implementation. The error message quotes the value.
 pub(crate) fn from_text<T: std::str::FromStr<Err: std::fmt::Display>>(value: &str) -> Result<T, String> {
     value
         .parse()
@@ -92,7 +92,8 @@ pub(crate) fn agent_names(value: &str) -> Result<Vec<String>, String> {
         .collect()
 }
 
-/// Parses a secret seed. The decoder's error is dropped, because it would reveal a character.
+/// Parses a secret 32-byte seed in base64url. The decoder's error is discarded because it would reveal a
+/// character of the secret.
 pub(crate) fn seed(value: &str) -> Result<[u8; 32], String> {
     base64url::decode_array(value).map_err(|_| "is not 32 bytes as unpadded base64url".to_owned())
 }
@@ -107,7 +108,7 @@ pub(crate) fn thumbprint_uri(value: &str) -> Result<Option<String>, String> {
     }
 }
 
-/// Parses a value whose type has its own parser.
+/// Parses a value with its type's `FromStr` implementation, passing on the parser's error message unchanged.
 pub(crate) fn typed<T: FromStr<Err: Display>>(value: &str) -> Result<T, String> {
     T::from_str(value).map_err(|error| error.to_string())
 }
@@ -128,7 +129,7 @@ pub(crate) fn version(value: &str) -> Result<String, String> {
     Err(format!("{value:?} is not a SemVer 2.0.0 version"))
 }
 
-/// Whether a string is a version by the grammar of SemVer 2.0.0.
+/// Returns whether `value` is a valid SemVer 2.0.0 version.
 fn is_semver(value: &str) -> bool {
     let (rest, build) = split_optional(value, '+');
     let (core, pre_release) = split_optional(rest, '-');

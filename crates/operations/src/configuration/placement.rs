@@ -1,11 +1,12 @@
-//! Where Cloudflare creates a deployment's objects.
+//! Where Cloudflare creates a deployment's Durable Objects.
 
-/// The place for new objects. An object never moves, so the first call to it decides.
+/// The location for new Durable Objects. An object never moves, so its location is fixed by the first call to
+/// it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Placement {
     /// The preferred region. Without it, an object is created near its first caller.
     pub location_hint: Option<&'static str>,
-    /// The legal area that objects must stay in.
+    /// The legal jurisdiction that Durable Objects must stay in, such as `eu`.
     pub jurisdiction: Option<&'static str>,
 }
 

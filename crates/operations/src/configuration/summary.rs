@@ -1,4 +1,4 @@
-//! Describes the settings that decide who may use a deployment, for the operator's command `status`.
+//! Summarises the settings that control access to a deployment, for the operator's `status` command.
 
 use conclave_credentials::{Credentials, configuration::SigningKeys};
 use conclave_registry::{NamePolicy, RegistryConfiguration};
@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 use crate::configuration::Settings;
 
 impl Settings {
-    /// A list of `[label, text]`, for a person to read. No text contains a secret, or more of a URL than its host.
-    /// `has_app_login` says whether the app's own `authenticate` judges calls.
+    /// Returns a human-readable summary of the settings as a list of `[label, text]` pairs. Secrets are
+    /// omitted and URLs are reduced to their host. `has_app_login` is whether calls are authenticated by the
+    /// app's own `authenticate` hook.
     #[must_use]
     pub fn summary(&self, has_app_login: bool) -> Value {
         let (credentials, registration) = self.access(has_app_login);
@@ -35,7 +36,7 @@ impl Settings {
         json!(rows)
     }
 
-    /// Describes who is served, and what they may register.
+    /// Returns two descriptions: which credentials callers need, and which names they may register.
     fn access(&self, has_app_login: bool) -> (String, String) {
         const BY_LOGIN: &str = "a user's own devices, or the name that `authenticate` returns";
         let credentials = match &self.credentials {

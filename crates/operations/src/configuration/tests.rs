@@ -7,7 +7,7 @@ use conclave_topiclog::Configuration;
 
 use super::*;
 
-/// 2026, in nanoseconds since the Unix epoch.
+/// A time in 2026, in nanoseconds since the Unix epoch.
 const NOW_NS: u64 = 1_790_000_000_000_000_000;
 
 fn read(variables: &[(&str, &str)]) -> Result<Settings, ConfigurationError> {

@@ -1,4 +1,4 @@
-//! The operator's two tokens, and what each allows.
+//! The operator token and the metrics token, and the privileges that each grants.
 
 use conclave_credentials::{
     api_key::{ApiKeyError, ApiKeys},
@@ -8,12 +8,12 @@ use conclave_credentials::{
 /// The name of the operator's token in logs. No other API key may use this name.
 pub const OPERATOR: &str = "operator";
 
-/// What a request needs a token for.
+/// A kind of access that requires the operator token or the metrics token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Privilege {
-    /// Reading `/metrics`. Both tokens allow it.
+    /// Reading `/metrics`. Granted by both the metrics token and the operator token.
     Metrics,
-    /// The operator's commands, and calls without limits. Only the operator's token allows them.
+    /// Running the operator's commands and bypassing limits. Granted only by the operator token.
     Operator,
 }
 
@@ -30,7 +30,7 @@ impl Privilege {
     }
 }
 
-/// The tokens that are set. The default has none, and allows nothing.
+/// The configured operator and metrics tokens. The default is empty and grants nothing.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Tokens(ApiKeys);
 
@@ -39,13 +39,13 @@ impl Tokens {
         self.0.add(privilege.token_name(), value)
     }
 
-    /// Whether any token with `privilege` is set.
+    /// Returns whether any configured token grants `privilege`.
     #[must_use]
     pub fn offer(&self, privilege: Privilege) -> bool {
         self.0.names().any(|name| privilege.is_held_by(name))
     }
 
-    /// Whether the header `authorization` has a token with `privilege`.
+    /// Returns whether the `authorization` header carries a token that grants `privilege`.
     #[must_use]
     pub fn grant(&self, privilege: Privilege, authorization: Option<&str>) -> bool {
         let name = bearer::from_header(authorization)

@@ -1,6 +1,7 @@
-//! Applies each variable to its setting, and checks the settings against each other. Start at `SettingsBuilder::set`.
+//! Applies each variable to its setting, and checks the settings against each other. Start at
+//! `SettingsBuilder::set`.
 //!
-//! `named` has the table of the variables.
+//! The table of variables is in `named`.
 
 mod named;
 
@@ -25,19 +26,21 @@ use crate::configuration::{
 };
 use named::NAMED;
 
-/// The only required variable. Clients bind their databases to its value (CONF-002).
+/// The variable that identifies the deployment, and the only required one. Clients bind their databases to
+/// its value (CONF-002).
 const IDENTIFIER: &str = "IDENTIFIER";
 
-/// Must exceed the keepalive interval, or a stream would end before its second Ping.
+/// The variable for the Pong timeout. Its value must exceed the keepalive interval, or a stream would end
+/// before its second Ping.
 const MAX_PONG_WAIT_MS: &str = "MAX_PONG_WAIT_MS";
 
-/// The secret token for the operator's commands.
+/// The variable that holds the secret token for the operator's commands.
 const OPERATOR_TOKEN: &str = "OPERATOR_TOKEN";
 
 /// The error message for a variable whose value is a list or an object.
 const NOT_A_TEXT: &str = "is neither a text nor a number nor true or false";
 
-/// The name pattern of the per-chain variables, as the operator's documentation writes it.
+/// The name pattern of the per-chain variables, as written in the operator's documentation.
 pub const CHAIN_VARIABLES: &str = "CONCLAVE_CHAIN_<number>_RPC_URL";
 
 /// The name patterns of the rate variables.
@@ -62,7 +65,7 @@ fn of_limit(key: &str) -> String {
     format!("{PREFIX}{}", key.to_ascii_uppercase())
 }
 
-/// The settings read so far, not yet checked against each other.
+/// A builder that holds the settings parsed so far, before they are checked against each other.
 pub(crate) struct SettingsBuilder {
     is_named: bool,
     backend: Configuration,

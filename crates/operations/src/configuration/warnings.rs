@@ -6,18 +6,20 @@ use conclave_credentials::configuration::ENABLED;
 
 use crate::configuration::{PREFIX, Settings};
 
-/// An unsafe setting. Its text names the variable, and never contains a secret or request data.
+/// A warning about an unsafe setting. The message identifies the variable and never contains a secret or
+/// request data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Warning {
-    /// Credentials are off, and other machines can reach the deployment.
+    /// Authentication is off, and remote machines can reach the deployment.
     PublicWithoutCredentials,
-    /// The same, but the operator has not declared the deployment open, so those machines are refused.
+    /// Authentication is off and remote machines can reach the deployment, but their requests are rejected
+    /// because the operator has not declared it open.
     NotOpen,
-    /// Push notifications may go to servers on the backend's own machine.
+    /// Push notifications may be sent to servers on the backend's own machine.
     LocalPush,
-    /// The node of a chain is called without TLS.
+    /// A blockchain's RPC node is called without TLS.
     PlainHttpChain {
-        /// The EIP-155 number of the chain.
+        /// The EIP-155 chain id.
         chain_id: u64,
     },
 }
@@ -48,7 +50,7 @@ impl fmt::Display for Warning {
 }
 
 impl Settings {
-    /// The warnings that follow from the variables alone.
+    /// Returns the warnings that can be determined from the variables alone, without seeing a request.
     pub fn warnings(&self) -> impl Iterator<Item = Warning> {
         let has_local_push = !self.backend.push.local_origins.is_empty();
         self.backend

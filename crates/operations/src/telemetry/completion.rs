@@ -12,7 +12,7 @@ pub struct Completion {
     pub route: Route,
     /// The final gRPC status code.
     pub code: Code,
-    /// How long it took, in milliseconds.
+    /// The duration of the request, in milliseconds.
     pub duration_ms: u64,
     /// The size of the request body in bytes, including framing.
     pub request_bytes: u64,
@@ -30,8 +30,8 @@ pub struct RequestIdentity {
 }
 
 impl Completion {
-    /// Formats the log line as one JSON object. `identifier` names the deployment; `principal` is the name of the
-    /// caller's API key (AUTH-028).
+    /// Formats the log line as one JSON object. `identifier` names the deployment; `principal` is the name of
+    /// the caller's API key (AUTH-028).
     #[must_use]
     pub fn line(&self, request: &RequestIdentity, identifier: &str, principal: Option<&str>) -> String {
         to_json(&CompletionLine {

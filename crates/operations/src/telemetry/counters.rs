@@ -6,8 +6,8 @@ use conclave_grpc_web::Code;
 
 use crate::telemetry::{Completion, Route};
 
-/// Each histogram bucket's upper bound in milliseconds, with its label in seconds. Longer requests count only in the
-/// total.
+/// The upper bound of each histogram bucket in milliseconds, with its label in seconds. Requests that take
+/// longer are only counted in the total.
 pub const BUCKETS: [(u64, &str); 11] = [
     (5, "0.005"),
     (10, "0.01"),
@@ -50,30 +50,30 @@ impl Histogram {
 /// The counters of one route.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RouteCounters {
-    /// The route.
+    /// The route that these counters belong to.
     pub route: Route,
     /// Requests received.
     pub started: u64,
     /// Requests in progress.
     pub in_flight: u64,
-    /// Bytes of request bodies.
+    /// The total size of request bodies, in bytes.
     pub request_bytes: u64,
-    /// Bytes of response bodies.
+    /// The total size of response bodies, in bytes.
     pub response_bytes: u64,
     /// Durations of finished requests, by status code.
     pub handled: Vec<(Code, Histogram)>,
 }
 
-/// The counters of one process, since it started.
+/// The request and authentication counters of one process, accumulated since it started.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// The counters of each route, in order of first use.
     pub routes: Vec<RouteCounters>,
-    /// Refused credentials, by reason.
+    /// The number of rejected credentials, by reason.
     pub rejections: Vec<(&'static str, u64)>,
-    /// Successful fetches of a key set.
+    /// The number of successful fetches of the JSON Web Key Set.
     pub key_sets_fetched: u64,
-    /// Fetches of a key set that failed.
+    /// The number of failed fetches of the JSON Web Key Set.
     pub key_set_failures: u64,
 }
 
@@ -111,7 +111,7 @@ impl Counters {
         }
     }
 
-    /// Counts a successful or failed fetch of a key set.
+    /// Counts a successful or failed fetch of the JSON Web Key Set.
     pub fn key_set_settled(&mut self, is_fetched: bool) {
         if is_fetched {
             self.key_sets_fetched += 1;

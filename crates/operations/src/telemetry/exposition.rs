@@ -1,8 +1,8 @@
 //! Formats metrics in the Prometheus text format 0.0.4 (OPS-016).
 //!
-//! Names, types and labels follow the catalogue of metrics in XMTP's OPS, for the values that this process knows. As it
-//! specifies, a metric family appears only after its first event. Gauges that are not in the catalogue begin with
-//! `conclave_`.
+//! Names, types and labels follow the metrics catalogue in XMTP's OPS specification, for the values available
+//! to this process. As specified there, a metric family appears only after its first event. Gauges that are
+//! not in the catalogue are prefixed with `conclave_`.
 
 use std::fmt::{self, Display, Write as _};
 
@@ -18,10 +18,10 @@ use crate::telemetry::{
     text::code_name,
 };
 
-/// The content type of the text.
+/// The content type of the Prometheus text format.
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// Values that are read when the metrics are requested.
+/// The values that are sampled each time the metrics are requested.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Gauges {
     /// The version of the build.
@@ -30,21 +30,22 @@ pub struct Gauges {
     pub is_ready: bool,
     /// How many signing keys are in use.
     pub key_count: usize,
-    /// When this process began to count, in seconds since the Unix epoch.
+    /// When this process started counting, in seconds since the Unix epoch.
     pub counting_since_seconds: u64,
     /// The last sequence id that the deployment allocated, if it could be read.
     pub last_sequence_id: Option<u64>,
-    /// The closed allocation boundary of the deployment (API-203), when it is known.
+    /// The deployment's closed allocation boundary (API-203), if known: the sequence id at or below which no
+    /// new envelope can appear.
     pub closed_boundary: Option<u64>,
-    /// What each shard stores, by shard number. `None` if the shard did not answer.
+    /// The storage usage of each shard, indexed by shard number, or `None` for a shard that did not respond.
     pub shards: Vec<Option<ShardStorage>>,
-    /// The most bytes that one shard can store.
+    /// The storage capacity of each shard, in bytes.
     pub shard_capacity_bytes: u64,
-    /// The most bytes in the archive of one shard.
+    /// The capacity of each shard's archive, in bytes.
     pub archive_capacity_bytes: u64,
-    /// The publishes, streams and wallet verifications of this process.
+    /// This process's counts of publishes, streams and wallet verifications.
     pub activity: Vec<Count>,
-    /// The Dispatcher's counters. Each name is a family and its labels.
+    /// The push Dispatcher's counters. Each name consists of a metric family followed by its label values.
     pub push: Vec<(String, u64)>,
 }
 
@@ -82,7 +83,7 @@ pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
     text.0
 }
 
-/// Formats the metrics of the rate limits as Prometheus text.
+/// Formats the rate limit metrics as Prometheus text.
 #[must_use]
 pub fn rate_limits(counters: &LimitCounters) -> String {
     let mut text = Text(String::new());
@@ -204,7 +205,7 @@ const SHARD_FAMILIES: [ShardFamily; 5] = [
     ),
 ];
 
-/// Each family with its name, type, label and help text.
+/// Each activity metric family with its name, type, label and help text.
 const ACTIVITY_FAMILIES: [(Family, &str, &str, &str, &str); 5] = [
     (
         Family::PublishEnvelopes,

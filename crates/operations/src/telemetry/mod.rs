@@ -1,17 +1,17 @@
 //! Formats request logs and metrics, and parses trace context (OPS section 3.6).
 //!
-//! Output must not contain a topic, an inbox, a key, a group, a cursor, a payload or a header value (OPS-014). The
-//! types enforce this. A request's record can contain only a [`Route`] from a fixed table, a status code,
-//! sizes and durations, generated ids, and words from a fixed vocabulary.
+//! Output must not contain a topic, an inbox, a key, a group, a cursor, a payload or a header value
+//! (OPS-014). The types enforce this: a request's record can contain only a [`Route`] from a fixed table, a
+//! status code, sizes and durations, generated ids, and words from a fixed vocabulary.
 //!
 //! The caller supplies the time and writes the output.
 //!
 //! | module | purpose |
 //! | - | - |
-//! | [`route`] | the three labels of an RPC |
-//! | [`trace_context`] | the `traceparent` of a caller |
+//! | [`route`] | an RPC's three metric labels |
+//! | [`trace_context`] | the caller's `traceparent` header |
 //! | [`completion`] | the log line written when a request ends |
-//! | [`counters`] | the counters of one process |
+//! | [`counters`] | per-process counters |
 //! | [`exposition`] | formats counters for Prometheus |
 //! | `text` | the names of status codes |
 

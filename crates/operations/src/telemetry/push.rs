@@ -1,8 +1,9 @@
-//! Formats the Dispatcher's counters, with the names of the OPS catalogue. They count for the whole deployment.
+//! Formats the push Dispatcher's counters under their names in the OPS catalogue. The counters cover the
+//! whole deployment.
 
 use super::exposition::Text;
 
-/// Each family with its labels and help text.
+/// Each push metric family with its labels and help text.
 const FAMILIES: [(&str, &[&str], &str); 3] = [
     (
         "recipients",
@@ -21,7 +22,8 @@ const FAMILIES: [(&str, &[&str], &str); 3] = [
     ),
 ];
 
-/// `counts` has names like `deliveries http delivered`.
+/// Writes the push counters to `text`. Each name in `counts` is a metric family followed by its label values,
+/// such as `deliveries http delivered`.
 pub(super) fn counters(text: &mut Text, counts: &[(String, u64)]) {
     for (family, labels, help) in FAMILIES {
         let name = format!("xmtp_push_{family}_total");

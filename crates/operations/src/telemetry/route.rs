@@ -9,30 +9,30 @@ pub struct Route {
 /// The label for an unknown path.
 const UNKNOWN: &str = "unknown";
 
-/// The paths of the streaming RPCs. The health Watch counts as unary.
+/// The paths of the two streaming RPCs. The health service's Watch is labelled as unary.
 const BIDIRECTIONAL: &str = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const SERVER_STREAM: &str = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
 /// The path prefix of health RPCs, which are neither counted nor logged.
 const HEALTH_PREFIX: &str = "/grpc.health.v1.";
 
 impl Route {
-    /// The route of every unknown path.
+    /// The route used for all unknown paths.
     pub const UNKNOWN: Self = Self { path: UNKNOWN };
 
-    /// Returns the route for a known path, `/package.Service/Method`, or the unknown route for `None`. The path is
-    /// `'static`, so it cannot come from a request.
+    /// Returns the route for a known path, `/package.Service/Method`, or the unknown route for `None`. The
+    /// path is `'static`, so it cannot come from a request.
     #[must_use]
     pub fn of(path: Option<&'static str>) -> Self {
         path.map_or(Self::UNKNOWN, |path| Self { path })
     }
 
-    /// The path, or `unknown`.
+    /// Returns the RPC's path, or `unknown`.
     #[must_use]
     pub fn path(self) -> &'static str {
         self.path
     }
 
-    /// Returns the labels `grpc_service` and `grpc_method`.
+    /// Returns the values of the `grpc_service` and `grpc_method` labels.
     #[must_use]
     pub fn names(self) -> (&'static str, &'static str) {
         self.path
@@ -41,7 +41,7 @@ impl Route {
             .unwrap_or((UNKNOWN, UNKNOWN))
     }
 
-    /// Returns the label `grpc_type`.
+    /// Returns the value of the `grpc_type` label.
     #[must_use]
     pub fn kind(self) -> &'static str {
         match self.path {

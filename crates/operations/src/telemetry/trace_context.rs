@@ -4,13 +4,13 @@
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TraceId(String);
 
-/// This version allows exactly four fields. Later versions may add more.
+/// The first `traceparent` version, which allows exactly four fields. Later versions may add more.
 const FIRST_VERSION: &str = "00";
 const INVALID_VERSION: &str = "ff";
 
 impl TraceId {
-    /// Extracts the trace id from a `traceparent` header. Returns `None` if the header is malformed, so arbitrary text
-    /// cannot reach the log.
+    /// Extracts the trace id from a `traceparent` header. Returns `None` if the header is malformed, so
+    /// arbitrary text cannot reach the log.
     #[must_use]
     pub fn of_traceparent(value: &str) -> Option<Self> {
         let mut fields = value.trim().splitn(5, '-');

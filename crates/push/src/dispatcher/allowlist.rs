@@ -1,8 +1,8 @@
-//! A browser must show a notification for each push, and anybody can publish an invitation. So a browser lists the users
-//! whose invitations may wake it (decision 0062).
+//! The allowlist of users whose invitations may wake a browser (decision 0062). It is needed because a
+//! browser must show a notification for every push, and anyone can publish an invitation.
 //!
-//! Each entry of that allowlist is a subscription to a topic of [`invitation_topic::allowing`]. So entries are limited,
-//! charged and renewed like all subscriptions.
+//! Each entry is stored as a subscription to a topic derived with [`invitation_topic::allowing`], so entries
+//! are limited, charged and renewed like any other subscription.
 
 use bytes::Bytes;
 use conclave_crypto::{PrincipalId, invitation_topic};
@@ -11,7 +11,7 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use crate::event::{Event, HMAC_KEY_BYTES};
 
-/// The allowlist of one browser.
+/// The list of users whose invitations may wake one browser.
 pub(super) struct Allowlist<'a> {
     recipient: &'a Bytes,
     key: &'a [u8; HMAC_KEY_BYTES],
@@ -22,9 +22,11 @@ impl<'a> Allowlist<'a> {
         Self { recipient, key }
     }
 
-    /// The kind of the delivery that these invitations cause, and when it is due.
+    /// Returns the kind and due time of the delivery that `invitations` trigger, or `None` if none of them
+    /// may wake the browser.
     ///
-    /// A listed user's invitation counts as a post. If the list allows anybody, the others wait until `welcome_ms`.
+    /// An invitation from an allowlisted user is pushed immediately, like a post. Other invitations are
+    /// pushed only if the list allows everyone, and no earlier than `welcome_ms`.
     pub(super) fn delivery<'e>(
         &self,
         sql: &impl Sql,
@@ -45,7 +47,8 @@ impl<'a> Allowlist<'a> {
         Ok(wakes.then_some((TopicKind::Welcome, now_ms.max(welcome_ms))))
     }
 
-    /// `None` stands for anybody.
+    /// Returns whether the allowlist has an entry for `user`. Pass `None` to check for the entry that allows
+    /// everyone.
     fn allows(&self, sql: &impl Sql, user: Option<PrincipalId>) -> Result<bool, SqlError> {
         let topic = invitation_topic::allowing(self.key, user);
         let rows = sql.query(

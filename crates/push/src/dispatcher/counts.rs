@@ -1,10 +1,12 @@
-//! The counters for the metrics. They are stored, because the Dispatcher loses its memory whenever it is idle.
+//! The counters behind the push metrics. They are persisted, because the Dispatcher is evicted from memory
+//! whenever it is idle.
 
 use conclave_sql::{Sql, SqlError, Value};
 
 use crate::target::Channel;
 
-/// What is counted. The labels are constants, so no caller's data can reach the metrics (PUSH-254).
+/// A push metric counter and its labels. The labels are constants, so caller data cannot leak into the
+/// metrics (PUSH-254).
 pub(super) enum Counted {
     Recipients(&'static str),
     Subscriptions(&'static str),
@@ -28,7 +30,8 @@ impl Counted {
     }
 }
 
-/// Every counter that has had an event. A name is a family and its labels, such as `deliveries http delivered`.
+/// Returns the name and value of every non-zero counter. Each name is a metric family followed by its label
+/// values, such as `deliveries http delivered`.
 ///
 /// # Errors
 /// The database failed.

@@ -1,9 +1,9 @@
-//! Turns the envelopes that a shard hands over into one delivery for each subscriber (PUSH-257). Start at
+//! Turns the envelopes that a shard hands over into deliveries, one for each subscriber (PUSH-257). Start at
 //! `Dispatcher::accept`.
 //!
-//! A push has no content, so the pushes of many envelopes can coalesce. A recipient that cannot keep up gets an *open*
-//! delivery for each topic, and later envelopes cause no work for it. No wake-up is lost, and no queue grows for ever.
-//! Browsers get only open deliveries.
+//! A push has no content, so the pushes for many envelopes can be coalesced. A recipient that cannot keep up
+//! gets one *open* delivery per topic, which also covers all later envelopes until it is sent. This bounds
+//! the queue without losing a wake-up. Browsers only ever get open deliveries.
 
 use std::collections::BTreeMap;
 
@@ -17,14 +17,17 @@ use crate::{
     target::Channel,
 };
 
-/// The most deliveries that wait for one webhook, beside the open ones.
+/// The maximum number of pending deliveries per webhook. Beyond it, further envelopes are coalesced into one
+/// additional delivery per topic.
 pub const WAITING_MAX: u32 = 256;
 
-/// The `seq` of an open delivery.
+/// The `seq` value that marks a delivery as *open*, meaning that it covers every envelope that arrives before
+/// its first attempt.
 pub(super) const OPEN: u64 = 0;
 
-/// The subscribers of the topic `?1` that have no open delivery for it. `?2` is its kind byte. With `?4`, browsers are
-/// listed anyway: a known user's invitation must not wait behind a stranger's.
+/// Selects the subscribers of topic `?1` that have no open (coalescing) delivery for it yet. `?2` is the
+/// topic's kind byte, and `?3` caps the count of pending deliveries. If `?4` is true, browsers are selected
+/// regardless, so that a known user's invitation does not wait behind a stranger's.
 const SUBSCRIBERS: &str = "SELECT id, is_web, start, include_commits, epoch_base, keys, welcome_ms, \
        (SELECT count(*) FROM (SELECT 1 FROM delivery WHERE delivery.recipient = recipient.id LIMIT ?3)) \
      FROM subscription CROSS JOIN recipient ON recipient.id = subscription.recipient \
@@ -37,10 +40,11 @@ const RESCHEDULE: &str = "UPDATE recipient \
      WHERE id = ?1 RETURNING is_web, account, host, due_ms";
 
 impl Dispatcher {
-    /// Stores the deliveries for a shard's envelopes. Those of a repeated hand-over are ignored.
+    /// Stores the deliveries for the envelopes that a shard hands over. Envelopes that were handed over
+    /// before are ignored.
     ///
     /// # Errors
-    /// The database failed. The shard must keep the envelopes listed.
+    /// The database failed. The shard must keep the envelopes in its outbox.
     pub fn accept(&self, sql: &impl Sql, hand_over: &HandOver, now_ms: u64) -> Result<(), SqlError> {
         let mut topics: BTreeMap<&[u8], Vec<&Event>> = BTreeMap::new();
         for event in &hand_over.events {
@@ -63,7 +67,8 @@ impl Dispatcher {
         let (Some(row), Some(kind)) = (rows.first(), topic.get(..1)) else {
             return Ok(());
         };
-        // A topic's ids rise, and a shard always begins with the oldest that it lists. So all ids up to this one were seen.
+        // A topic's ids increase and a shard always hands over its oldest envelopes first, so every id up to
+        // `seen` has already been processed.
         let seen = row.unsigned(0)?;
         let fresh = events.iter().filter(|event| event.sequence_id > seen);
         let mut filters = Vec::from_iter(fresh.map(|event| SubscriberFilter::new(event)));
@@ -122,7 +127,7 @@ impl Dispatcher {
         suppressed.try_for_each(|(channel, count)| Counted::Deliveries(channel, "suppressed").add(sql, count))
     }
 
-    /// Computes when the recipient's next attempt is due. Call it after every change to its deliveries.
+    /// Recomputes when the recipient's next attempt is due. Call this after every change to its deliveries.
     pub(super) fn reschedule(&self, sql: &impl Sql, id: &Bytes) -> Result<(), SqlError> {
         let rows = sql.query(RESCHEDULE, &[Value::Blob(id.clone())])?;
         let Some(row) = rows.first() else { return Ok(()) };
@@ -144,7 +149,7 @@ fn subscriber_of(row: &Row) -> Result<Subscriber, SqlError> {
     })
 }
 
-/// Adds a delivery that has had no attempt.
+/// Stores a new delivery for recipient `id`, with no attempts yet.
 pub(super) fn insert(
     sql: &impl Sql,
     id: &Bytes,

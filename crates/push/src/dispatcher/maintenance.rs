@@ -1,7 +1,8 @@
-//! Periodic maintenance: deletes expired recipients (PUSH-226), and releases the topics that have lost their last
-//! subscriber. Start at `Dispatcher::run_maintenance`.
+//! Periodic maintenance: deletes expired recipients (PUSH-226), and releases the topics that have lost their
+//! last subscriber. Start at `Dispatcher::run_maintenance`.
 //!
-//! Maintenance runs on the full hour, and only if work may be due. So an idle Dispatcher sleeps until a recipient expires.
+//! Maintenance runs on the hour, and only if there may be work to do, so an idle Dispatcher sleeps until a
+//! recipient expires.
 
 use bytes::Bytes;
 use conclave_sql::{Sql, SqlError, Value};
@@ -10,14 +11,14 @@ use super::{Dispatcher, recipients::Recipient, subscriptions};
 use crate::calls::Watch;
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
-/// The most recipients and topics of one step.
+/// The maximum numbers of recipients and of topics that one maintenance step processes.
 const STEP_RECIPIENTS: u32 = 100;
 const STEP_TOPICS: u32 = 1_000;
-/// The pause before the next step, if work is left, in milliseconds.
+/// The delay before the next maintenance step if work remains, in milliseconds.
 const STEP_PAUSE_MS: u64 = 1_000;
 
 impl Dispatcher {
-    /// Runs one step of maintenance if it is due. Returns the topics that their shards should cease to watch.
+    /// Runs one step of maintenance if it is due. Returns the topics that the shards should stop watching.
     ///
     /// # Errors
     /// The database failed.
@@ -38,7 +39,8 @@ impl Dispatcher {
         })
     }
 
-    /// Forgets topics that their shard has ceased to watch, unless an update has added them since.
+    /// Deletes the topics in `watch` once their shard has stopped watching them, except those that an update
+    /// has added again in the meantime.
     ///
     /// # Errors
     /// The database failed.
@@ -71,7 +73,8 @@ fn expire(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
     }
 }
 
-/// Checks one step's doubtful topics that are older than `version`. Returns those that have no subscriber.
+/// Checks a batch of topics that are flagged as possibly unused and were last added before `version`. Returns
+/// those without a subscriber, and clears the flag on the rest.
 fn unused_topics(sql: &impl Sql, version: u64, now_ms: u64) -> Result<Vec<Bytes>, SqlError> {
     let statement = "SELECT topic, EXISTS (SELECT 1 FROM subscription WHERE subscription.topic = topic.topic) \
          FROM topic WHERE is_doubtful = 1 AND version < ? LIMIT ?";
@@ -87,7 +90,7 @@ fn unused_topics(sql: &impl Sql, version: u64, now_ms: u64) -> Result<Vec<Bytes>
             )?,
         }
     }
-    // If some are unused, `released` asks for the next step.
+    // If any topics are unused, `released` schedules the next step instead.
     if unused.is_empty() && rows.len() == STEP_TOPICS as usize {
         schedule(sql, now_ms + STEP_PAUSE_MS)?;
     }
@@ -99,7 +102,8 @@ fn may_have_unused_topics(sql: &impl Sql) -> Result<bool, SqlError> {
     Ok(!rows.is_empty())
 }
 
-/// Makes maintenance run at the first full hour after `time_ms`, or earlier.
+/// Schedules maintenance for the start of the next hour after `time_ms`, unless it is already scheduled
+/// earlier.
 pub(super) fn schedule_after(sql: &impl Sql, time_ms: u64) -> Result<(), SqlError> {
     schedule(sql, (time_ms / HOUR_MS + 1) * HOUR_MS)
 }

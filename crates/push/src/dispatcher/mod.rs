@@ -1,13 +1,20 @@
-//! The Dispatcher: one object that has all recipients, subscriptions and waiting deliveries of a deployment.
+//! The Dispatcher: the single Durable Object that holds all of a deployment's push recipients, subscriptions
+//! and pending deliveries.
 //!
-//! - `recipients`, `subscriptions`: the RPCs, and the limits of each *account*, the caller who registered a recipient;
+//! - `recipients`, `subscriptions`: the RPCs, and the limits per *account* (the caller that registered a
+//!   recipient);
 //! - `fan_out`: turns a shard's envelopes into deliveries. Start here;
-//! - `allowlist`: whose invitations wake a browser;
-//! - `sending`: begins and ends attempts; `queue`: whose turn it is; `slots`: limits how many run at once;
-//! - `maintenance`: deletes expired recipients, and finds the topics that shards need not watch any more;
-//! - `schema`: the tables; `counts`: the metrics; `secrets`: the VAPID key, and the salt that hides accounts.
+//! - `allowlist`: which users' invitations may wake a browser;
+//! - `sending`: starts and finishes delivery attempts;
+//! - `queue`: decides which recipient is served next;
+//! - `slots`: limits the number of concurrent attempts;
+//! - `maintenance`: deletes expired recipients, and finds the topics that shards no longer need to watch;
+//! - `schema`: the tables;
+//! - `counts`: the metrics;
+//! - `secrets`: the VAPID key, and the salt that hides account ids.
 //!
-//! Each method is one transaction. The caller must let nothing leave before that transaction is durable.
+//! Each method runs in one transaction. The caller must not send any request or response until that
+//! transaction is durable.
 
 mod allowlist;
 mod counts;
@@ -39,13 +46,14 @@ pub use schema::{SALT_TABLE, SCHEMA};
 pub use sending::{Attempt, Moment};
 pub use subscriptions::{ACCOUNT_SUBSCRIBERS_MAX, RunningUpdate};
 
-/// The rules of the Dispatcher. Times are in milliseconds since the Unix epoch.
+/// The I/O-free logic that manages push recipients and schedules their deliveries. Times are in milliseconds
+/// since the Unix epoch.
 #[derive(Debug)]
 pub struct Dispatcher {
     settings: PushSettings,
     scale: Scale,
     capacity_bytes: u64,
-    /// The signed VAPID tokens, by their claims.
+    /// The cache of signed VAPID tokens, keyed by their claims.
     vapid_tokens: RefCell<BTreeMap<String, String>>,
     queues: [RefCell<queue::Queue>; slots::Lane::ALL.len()],
     slots: RefCell<slots::Slots>,
@@ -53,7 +61,8 @@ pub struct Dispatcher {
 }
 
 impl Dispatcher {
-    /// `scale` applies to the limits of accounts. A database of `capacity_bytes` takes no more recipients or subscriptions.
+    /// Creates a Dispatcher. `scale` adjusts the per-account limits. Once the database reaches
+    /// `capacity_bytes`, new recipients and subscriptions are rejected.
     #[must_use]
     pub fn new(settings: PushSettings, scale: Scale, capacity_bytes: u64) -> Self {
         Self {
@@ -72,10 +81,10 @@ impl Dispatcher {
     }
 }
 
-/// Why a request changed nothing.
+/// Why a request to the Dispatcher failed. A failed request changes nothing.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
-    /// The status for the caller.
+    /// The request was rejected, with the status to return to the caller.
     #[error("{0}")]
     Refused(Status),
     /// The database failed.

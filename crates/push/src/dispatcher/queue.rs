@@ -1,7 +1,8 @@
-//! The due recipients of one lane, served round robin by account. Start at `Queue::refill`.
+//! The queue of one lane's recipients that are due for a push, served round robin by account. Start at
+//! `Queue::refill`.
 //!
-//! The column `recipient.due_ms` is the durable queue. This is a cache of its front, so that a row is not read again
-//! for every push. An entry may be stale, so the caller checks it against its row.
+//! The durable queue is the column `recipient.due_ms`. This module caches its front, to avoid re-reading rows
+//! for every push. Entries can be stale, so the caller checks each against its row.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -13,9 +14,11 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::slots::{Candidate, Lane};
 
-/// The most recipients that one lane reads ahead. The others wait in the order in which they became due.
+/// The maximum number of due recipients that each lane reads ahead into memory. The rest wait in the order in
+/// which they became due.
 pub const READ_AHEAD_MAX: usize = 10_000;
-/// A full queue is read anew once this many candidates were added to it, which costs ten rows for each of them.
+/// The number of additions after which a full queue is reloaded from the database. The amortised cost is ten
+/// rows read per addition.
 const ADDED_MAX: usize = READ_AHEAD_MAX / 10;
 
 const DUE_AFTER_CURSOR: &str = "SELECT due_ms, id, account, host FROM recipient \
@@ -23,22 +26,24 @@ const DUE_AFTER_CURSOR: &str = "SELECT due_ms, id, account, host FROM recipient 
 
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    /// The `due_ms` and `id` of the last row read. Every recipient up to it is in this queue, or has an attempt running.
+    /// The `due_ms` and `id` of the last row read. Every recipient up to this position is either in the queue
+    /// or has an attempt in flight.
     cursor: (u64, Bytes),
     candidates: BTreeSet<Rc<Candidate>>,
-    /// Each account's candidates, under its turn. The lowest turn has waited longest.
+    /// Each account's candidates, keyed by the account's turn number. The account with the lowest number has
+    /// waited longest.
     rotation: BTreeMap<u64, VecDeque<Rc<Candidate>>>,
     turns: BTreeMap<String, u64>,
     last_turn: u64,
-    /// How many candidates were added since `refill` last began with none.
+    /// The number of candidates added since `refill` last started from an empty queue.
     added: usize,
 }
 
 impl Queue {
-    /// Reads the recipients that have become due.
+    /// Loads the recipients that have become due into the queue.
     pub(super) fn refill(&mut self, sql: &impl Sql, lane: Lane, now_ms: u64) -> Result<(), SqlError> {
         if now_ms < self.cursor.0 {
-            // The clock went back, so some entries are not due.
+            // The clock moved backwards, so some queued entries are no longer due.
             self.clear();
         }
         self.clear_if_clogged();
@@ -66,7 +71,8 @@ impl Queue {
         Ok(())
     }
 
-    /// Adds a recipient whose `due_ms` was just written, if `refill` is already past it.
+    /// Queues a recipient whose `due_ms` was just updated, if `refill` has already read past that position
+    /// and would miss it.
     pub(super) fn rescheduled(&mut self, candidate: Candidate, due_ms: u64) {
         if (due_ms, &candidate.recipient) <= (self.cursor.0, &self.cursor.1) {
             self.push(candidate);
@@ -74,20 +80,21 @@ impl Queue {
         self.clear_if_clogged();
     }
 
-    /// A stale entry stays until it gets a slot. So a caller whose slots are taken could fill the queue with such entries, by
-    /// moving or deleting its recipients again and again, and nobody else would be read.
+    /// Clears the queue if it is full and may be clogged with stale entries. Such an entry is only dropped
+    /// when it gets a slot, so a caller with no free slots could otherwise starve everyone else by repeatedly
+    /// moving or deleting its recipients.
     fn clear_if_clogged(&mut self) {
         if self.candidates.len() >= READ_AHEAD_MAX && self.added >= ADDED_MAX {
             self.clear();
         }
     }
 
-    /// Makes `refill` start again from the first row.
+    /// Empties the queue, so that `refill` starts again from the first row.
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// The admitted candidate whose account has waited longest.
+    /// Returns the first candidate that `admits` accepts, starting with the account that has waited longest.
     pub(super) fn first(&self, admits: impl Fn(&Candidate) -> bool) -> Option<Candidate> {
         let mut candidates = self.rotation.values().flatten();
         candidates
@@ -95,7 +102,7 @@ impl Queue {
             .map(|candidate| Candidate::clone(candidate))
     }
 
-    /// Removes a candidate, and ends its account's turn.
+    /// Removes a candidate and moves its account to the back of the rotation.
     pub(super) fn remove(&mut self, candidate: &Candidate) {
         self.candidates.remove(candidate);
         let turn = self.turns.get(&candidate.account);
@@ -107,7 +114,7 @@ impl Queue {
         self.end_turn(&candidate.account);
     }
 
-    /// Puts an account behind all others.
+    /// Moves an account to the back of the round-robin rotation.
     pub(super) fn end_turn(&mut self, account: &str) {
         let turn = self.turns.remove(account);
         let waiting = turn.and_then(|turn| self.rotation.remove(&turn));
@@ -125,7 +132,8 @@ impl Queue {
         }
     }
 
-    /// An account that has no turn gets the last one.
+    /// Returns the account's waiting candidates, adding the account to the back of the rotation if it is not
+    /// in it yet.
     fn waiting_of(&mut self, account: &str) -> &mut VecDeque<Rc<Candidate>> {
         self.last_turn += 1;
         let turn = self.turns.entry(account.to_owned()).or_insert(self.last_turn);

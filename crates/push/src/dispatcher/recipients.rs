@@ -18,21 +18,21 @@ use crate::{
     target::Channel,
 };
 
-/// The most recipients of one account.
+/// The maximum number of push recipients per account.
 pub const ACCOUNT_RECIPIENTS_MAX: u64 = 1_000;
 
-/// A stored recipient.
+/// A push recipient (a webhook or a browser), as stored in the database.
 pub(super) struct Recipient {
     pub(super) candidate: Candidate,
     pub(super) secret_hash: Bytes,
     pub(super) channel: Channel,
     pub(super) target: Bytes,
     pub(super) topic_count: u64,
-    /// `None` if nothing waits.
+    /// When the next attempt is due, or `None` if no delivery is pending.
     pub(super) due_ms: Option<u64>,
 }
 
-/// Reads a row that begins with `is_web, account, host`.
+/// Builds a `Candidate` from a row whose first columns are `is_web, account, host`.
 pub(super) fn candidate_of(id: &Bytes, row: &Row) -> Result<Candidate, SqlError> {
     let host = row.text(2)?;
     Ok(Candidate {
@@ -58,7 +58,7 @@ impl Recipient {
         }))
     }
 
-    /// Loads the recipient, if there is one. Fails if it has another secret.
+    /// Loads the recipient that `owner` identifies, if it exists. Fails if the secret does not match.
     fn find(sql: &impl Sql, owner: &Owner) -> Result<Option<Self>, Failure> {
         match Self::load(sql, &owner.id)? {
             Some(found) if !bool::from(found.secret_hash.ct_eq(&owner.secret_hash)) => Err(Failure::Refused(
@@ -85,7 +85,8 @@ impl Recipient {
         Value::Blob(self.id().clone())
     }
 
-    /// Deletes the recipient with all that it has. `action` is the reason, for the metrics.
+    /// Deletes the recipient along with its subscriptions and pending deliveries. `action` is the reason
+    /// recorded in the metrics.
     pub(super) fn delete(&self, sql: &impl Sql, action: &'static str, now_ms: u64) -> Result<(), SqlError> {
         for statement in [
             "UPDATE topic SET is_doubtful = 1 WHERE topic IN (SELECT topic FROM subscription WHERE recipient = ?)",
@@ -109,7 +110,7 @@ impl Recipient {
 }
 
 impl Dispatcher {
-    /// Checks only that the caller owns a recipient.
+    /// Checks that the recipient exists and that the caller owns it, without changing anything.
     ///
     /// # Errors
     /// NOT_FOUND or PERMISSION_DENIED (PUSH-253).
@@ -117,10 +118,12 @@ impl Dispatcher {
         Recipient::of(sql, owner).map(drop)
     }
 
-    /// Creates a recipient, or gives it another target. Renews it, and keeps its subscriptions (PUSH-255).
+    /// Creates a recipient, or renews an existing one and replaces its target while keeping its subscriptions
+    /// (PUSH-255).
     ///
     /// # Errors
-    /// PERMISSION_DENIED for another secret, and RESOURCE_EXHAUSTED if the account or the database is full.
+    /// PERMISSION_DENIED if the secret does not match, and RESOURCE_EXHAUSTED if the account or the database
+    /// is full.
     pub fn register(
         &self,
         sql: &impl Sql,
@@ -132,7 +135,7 @@ impl Dispatcher {
             let route = self.settings.route(target.channel(), target.url()).ok()?;
             Some((target.channel(), route.host, target.to_bytes()))
         });
-        // The Worker has checked the target, but it may run with older or newer settings.
+        // The Worker has already validated the target, but it may be running with older or newer settings.
         let (channel, host, target) = target
             .ok_or_else(|| Failure::Refused(Status::unavailable("the settings for push are changing")))?;
         let id = Value::Blob(call.owner.id.clone());
@@ -157,7 +160,8 @@ impl Dispatcher {
                 ],
             )?;
             if let Some(known) = known.as_ref().filter(|known| known.target != target) {
-                // The channels keep their deliveries in different forms.
+                // The two channels store deliveries in different formats, so pending ones are dropped if the
+                // channel changes.
                 let statement = match known.channel == channel {
                     true => {
                         "UPDATE delivery SET attempts = 0, misses = 0 WHERE recipient = ? AND attempts > 0"
@@ -176,13 +180,13 @@ impl Dispatcher {
     /// Deletes a recipient and its subscriptions (PUSH-207).
     ///
     /// # Errors
-    /// As [`Dispatcher::check`].
+    /// Same as [`Dispatcher::check`].
     pub fn unregister(&self, sql: &impl Sql, owner: &Owner, now_ms: u64) -> Result<(), Failure> {
         sql.transaction(|| Ok(Recipient::of(sql, owner)?.delete(sql, "unregistered", now_ms)?))
     }
 
-    /// Deletes all recipients that `account` has registered. A restore loses the salt, so those from a backup are not
-    /// found, and stay until they expire.
+    /// Deletes all recipients that `account` has registered. Backups omit the account salt, so recipients
+    /// restored from a backup cannot be found and remain until they expire.
     ///
     /// # Errors
     /// The database failed.
@@ -204,7 +208,7 @@ impl Dispatcher {
         })
     }
 
-    /// Stores the recipient's new expiry and number of topics.
+    /// Extends the recipient's expiry, stores its topic count, and returns its new state.
     pub(super) fn renew(
         &self,
         sql: &impl Sql,
@@ -225,7 +229,8 @@ impl Dispatcher {
         })
     }
 
-    /// The limit that applies to `payer` in place of `count`.
+    /// Returns the effective limit for `payer`: the default `count` scaled by the operator's settings, or
+    /// `u64::MAX` if the payer is exempt.
     pub(super) fn limit(&self, count: u64, payer: &Payer) -> u64 {
         match payer.is_exempt {
             true => u64::MAX,
@@ -240,7 +245,7 @@ impl Dispatcher {
         }
     }
 
-    /// Counts a new recipient, and returns its account.
+    /// Counts a new recipient against the payer's limit, and returns the payer's hashed account id.
     fn count_recipient(
         &self,
         sql: &impl Sql,

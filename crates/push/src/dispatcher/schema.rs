@@ -2,18 +2,21 @@
 
 use conclave_sql::Schema;
 
-/// One row. `version` counts the updates that add topics, and `chores_ms` is when maintenance is due.
+/// The single-row table of global state. `version` counts subscription updates, and `chores_ms` is when
+/// maintenance is next due.
 const STATE: &str =
     "CREATE TABLE state (id INTEGER PRIMARY KEY CHECK (id = 1), version INTEGER NOT NULL, chores_ms INTEGER)";
 
-/// `id` is a salted hash.
+/// The table of recipient and subscription counts per account. `id` is a salted hash of the caller's account
+/// id.
 const ACCOUNT: &str = "CREATE TABLE account (
     id TEXT PRIMARY KEY,
     recipients INTEGER NOT NULL,
     subscriptions INTEGER NOT NULL DEFAULT 0
 ) WITHOUT ROWID";
 
-/// It gets no push before `rest_ms`, and none for a Welcome before `welcome_ms`. `due_ms` is NULL if nothing waits.
+/// The table of push recipients. A recipient gets no push before `rest_ms`, and no push for a Welcome before
+/// `welcome_ms`. `due_ms` is NULL if no delivery is pending.
 const RECIPIENT: &str = "CREATE TABLE recipient (
     id BLOB PRIMARY KEY,
     account TEXT NOT NULL,
@@ -29,8 +32,9 @@ const RECIPIENT: &str = "CREATE TABLE recipient (
     lane INTEGER NOT NULL
 ) WITHOUT ROWID";
 
-/// The topics that a shard may be watching. `newest` is the last id that was handed over, and `version` the last update
-/// that added the topic. `is_doubtful` marks a topic that may have no subscriber.
+/// The table of topics that a shard may be watching. `newest` is the last sequence id that the shard handed
+/// over, and `version` identifies the last update that added the topic. `is_doubtful` flags a topic that may
+/// have no subscribers.
 const TOPIC: &str = "CREATE TABLE topic (
     topic BLOB PRIMARY KEY,
     newest INTEGER NOT NULL DEFAULT 0,
@@ -48,8 +52,9 @@ const SUBSCRIPTION: &str = "CREATE TABLE subscription (
     PRIMARY KEY (topic, recipient)
 ) WITHOUT ROWID";
 
-/// A row with `seq` 0 is *open*: it stands for all envelopes that arrive until its first attempt. A push to a browser names no
-/// topic, so its `topic` is only the kind byte. `misses` counts the attempts that found no such webhook.
+/// The table of pending deliveries. A row with `seq` 0 is *open*: it covers all envelopes that arrive before
+/// its first attempt. A push to a browser does not identify a topic, so its `topic` holds only the kind byte.
+/// `misses` counts the attempts for which the webhook returned 404 or 410.
 const DELIVERY: &str = "CREATE TABLE delivery (
     recipient BLOB NOT NULL,
     topic BLOB NOT NULL,
@@ -60,7 +65,8 @@ const DELIVERY: &str = "CREATE TABLE delivery (
     PRIMARY KEY (recipient, topic, seq)
 ) WITHOUT ROWID";
 
-/// The table that a backup must leave empty. With its row, a reader could find the address behind an account.
+/// The table that holds the salt for account ids. Backups must leave it empty, because the salt would let a
+/// reader recover the address behind an account.
 pub const SALT_TABLE: &str = "account_salt";
 
 /// The Dispatcher's tables and their versions.

@@ -1,4 +1,4 @@
-//! The Dispatcher's two secrets. Each is drawn at its first use.
+//! The Dispatcher's two secrets, the VAPID key and the account salt. Each is generated on first use.
 
 use conclave_crypto::{Randomness, randomness::random_array};
 use conclave_proto::conclave::push::v1::GetKeyResponse;
@@ -9,11 +9,11 @@ use p256::ecdsa::SigningKey;
 use super::{Dispatcher, SALT_TABLE};
 use crate::{web_push, webhook::hmac};
 
-/// The most VAPID tokens that are cached.
+/// The maximum number of cached VAPID tokens.
 const TOKENS_MAX: usize = 64;
 
 impl Dispatcher {
-    /// Answers GetKey.
+    /// Handles GetKey by returning the VAPID public key.
     ///
     /// # Errors
     /// The database failed.
@@ -22,7 +22,8 @@ impl Dispatcher {
         Ok(GetKeyResponse { public_key })
     }
 
-    /// The VAPID token for a push service. It is cached, because signing takes as long as encrypting the push.
+    /// Returns the VAPID token for `claims`. Tokens are cached, because signing one takes as long as
+    /// encrypting the push.
     pub(super) fn vapid_token(
         &self,
         sql: &impl Sql,
@@ -42,7 +43,8 @@ impl Dispatcher {
     }
 }
 
-/// Browsers bind their subscriptions to this key, so it never changes.
+/// Loads the VAPID signing key, generating it on first use. The key never changes, because browsers bind
+/// their subscriptions to it.
 fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningKey, SqlError> {
     let bytes = load_or_draw(sql, "vapid_key", || {
         web_push::new_key(randomness).to_bytes().into()
@@ -54,7 +56,7 @@ fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningK
     })
 }
 
-/// The name under which a caller's account is stored.
+/// Returns the id under which a caller's account is stored: a salted hash of `account`.
 pub(super) fn account_id(
     sql: &impl Sql,
     account: &str,

@@ -1,6 +1,8 @@
-//! Chooses the next attempt, and records how it ended (PUSH-259). Start at `Dispatcher::begin_attempt`.
+//! Chooses the next delivery attempt, and records its outcome (PUSH-259). Start at
+//! `Dispatcher::begin_attempt`.
 //!
-//! Pushes are sent at least once. A delivery stays stored until its last answer is, so a crash can only repeat an attempt.
+//! Pushes are sent at least once. A delivery stays in the database until the outcome of its final attempt is
+//! recorded, so at worst a crash repeats an attempt.
 
 use bytes::Bytes;
 use conclave_crypto::{Randomness, randomness::random_array};
@@ -19,12 +21,14 @@ use crate::{
     webhook::Notification,
 };
 
-/// The least time between two pushes to a browser for Welcomes, in milliseconds. Any stranger can publish one.
+/// The minimum interval between two Welcome pushes to the same browser, in milliseconds. They are throttled
+/// because any stranger can publish a Welcome.
 const WELCOME_REST_MS: u64 = 10 * 60 * 1_000;
-/// When the alarm looks for attempts that a crash has cut short, in milliseconds after they began.
+/// The delay, in milliseconds, of the watchdog alarm that retries in-flight attempts if a crash interrupts
+/// them.
 const WATCHDOG_MS: u64 = ATTEMPT_DEADLINE_MS as u64 + 5_000;
 
-/// When maintenance is due, and the next recipient of each lane.
+/// Selects the times at which maintenance and each lane's next recipient become due.
 const NEXT_TIMES: &str = "SELECT chores_ms FROM state \
      UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?2 AND due_ms > ?1 \
      UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?3 AND due_ms > ?1 \
@@ -34,21 +38,23 @@ const NEXT_DELIVERY: &str = "SELECT topic, seq, attempts, misses, \
        (SELECT newest FROM topic WHERE topic.topic = delivery.topic) \
      FROM delivery WHERE recipient = ? ORDER BY due_ms, seq LIMIT 1";
 
-/// When the caller asks for an attempt.
+/// The point at which the caller tries to start a push attempt, which determines whether webhooks may be
+/// sent.
 ///
-/// A webhook may wake an agent whose post causes the next webhook. Cloudflare ends a chain of 16 invocations, and an object's
-/// call continues the chain of its newest event. Only an alarm begins a new chain, so a webhook waits for the start of one.
+/// A webhook may wake an agent whose post triggers the next webhook. Cloudflare cuts off such a chain after
+/// 16 invocations, and counts a Durable Object's outgoing call as part of the chain of its most recent event.
+/// Only an alarm starts a new chain, so webhooks are only sent at the start of an alarm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Moment {
-    /// The alarm's handler has not awaited anything yet.
+    /// The alarm handler has not awaited anything yet, so webhooks may be sent.
     StartOfAlarm,
-    /// Any other time. Only pushes to browsers begin.
+    /// Any time other than the start of an alarm. Only pushes to browsers may be sent.
     Other,
 }
 
-/// An attempt that is under way. Pass it to [`Dispatcher::end_attempt`].
+/// A delivery attempt in flight. Pass it to [`Dispatcher::end_attempt`] when it finishes.
 pub struct Attempt {
-    /// As it was when the attempt began.
+    /// A snapshot of the recipient from when the attempt started.
     recipient: Recipient,
     delivery: Delivery,
 }
@@ -61,7 +67,8 @@ struct Delivery {
 }
 
 impl Delivery {
-    /// Loads the recipient's next delivery. An open one is closed, so that a later envelope gets a push of its own.
+    /// Loads the recipient's next delivery. If it is open (still coalescing envelopes), it is closed, so that
+    /// a later envelope gets its own push.
     fn next(sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<Option<Self>, SqlError> {
         let rows = sql.query(NEXT_DELIVERY, &[recipient.key()])?;
         let Some(row) = rows.first() else { return Ok(None) };
@@ -73,7 +80,8 @@ impl Delivery {
         };
         if delivery.seq == OPEN {
             delivery.delete(sql, recipient)?;
-            // A browser's delivery has no topic. Its number only must not be that of an open one.
+            // A browser's delivery has no topic to take a sequence id from, so any `seq` other than `OPEN`
+            // will do.
             delivery.seq = row.optional_unsigned(4)?.unwrap_or(OPEN + 1);
             fan_out::insert(sql, recipient.id(), &delivery.topic, delivery.seq, now_ms)?;
         }
@@ -105,7 +113,8 @@ impl Delivery {
         )
     }
 
-    /// Counts an answer. Returns how the delivery has ended, or `None` if it gets another attempt.
+    /// Records the result of an attempt. Returns the delivery's final outcome, or `None` if it should be
+    /// retried.
     fn count(&mut self, answer: Answer, max_attempts: u32) -> Option<Ending> {
         self.attempts += 1;
         self.misses += u64::from(answer == Answer::Missing);
@@ -144,7 +153,8 @@ impl Ending {
 }
 
 impl Dispatcher {
-    /// Begins the next attempt that is due and has a free slot. Call it until it returns `None`.
+    /// Starts the next attempt that is due and has a free slot, and returns it with the HTTP request to send.
+    /// Call this repeatedly until it returns `None`.
     ///
     /// # Errors
     /// The database failed.
@@ -173,10 +183,11 @@ impl Dispatcher {
         Ok(None)
     }
 
-    /// Records the HTTP status of an attempt, or `None` for a timeout or a failed connection.
+    /// Records the outcome of an attempt. `status` is the HTTP status, or `None` for a timeout or a failed
+    /// connection.
     ///
     /// # Errors
-    /// The database failed. The attempt will be made again.
+    /// The database failed. The attempt will be retried.
     pub fn end_attempt(
         &self,
         sql: &impl Sql,
@@ -197,7 +208,8 @@ impl Dispatcher {
             let Some(recipient) = Recipient::load(sql, then.id())? else {
                 return Ok(());
             };
-            // An old target's failure says nothing about the new one, which gets the delivery next (PUSH-234).
+            // If the target changed during the attempt, the failure says nothing about the new target, so
+            // send the delivery there next (PUSH-234).
             let is_same = recipient.target == then.target && recipient.secret_hash == then.secret_hash;
             if !is_same && answer != Answer::Delivered {
                 return self.reschedule(sql, recipient.id());
@@ -217,7 +229,8 @@ impl Dispatcher {
         .inspect_err(|_| self.clear_caches())
     }
 
-    /// When the alarm must fire next. Call it after [`Dispatcher::begin_attempt`] has returned `None` for `now_ms`.
+    /// Returns when the alarm must fire next. Call this after [`Dispatcher::begin_attempt`] has returned
+    /// `None` for `now_ms`.
     ///
     /// # Errors
     /// The database failed.
@@ -236,7 +249,7 @@ impl Dispatcher {
         Ok(times.into_iter().flatten().min())
     }
 
-    /// The lane's next recipient that can have a slot.
+    /// Returns the lane's next recipient for which a slot is available.
     fn next_candidate(&self, lane: Lane, now_ms: u64) -> Option<Candidate> {
         let slots = self.slots.borrow();
         let first = || {
@@ -246,7 +259,8 @@ impl Dispatcher {
         slots.has_room(lane).then(first).flatten()
     }
 
-    /// After a failed transaction, a recipient that has left its queue is still due, and a new VAPID key is not stored.
+    /// Clears the in-memory queues and VAPID tokens after a failed transaction. The rollback leaves a
+    /// dequeued recipient still due, and discards a newly generated VAPID key.
     fn clear_caches(&self) {
         self.vapid_tokens.borrow_mut().clear();
         for lane in Lane::ALL {
@@ -254,7 +268,7 @@ impl Dispatcher {
         }
     }
 
-    /// Begins an attempt. Returns `None` if the candidate is stale, or nothing can be sent.
+    /// Starts an attempt for `candidate`. Returns `None` if the candidate is stale or nothing can be sent.
     fn begin_for(
         &self,
         sql: &impl Sql,
@@ -280,7 +294,7 @@ impl Dispatcher {
             return self.reschedule(sql, recipient.id()).map(|()| None);
         };
         if recipient.channel == Channel::WebPush {
-            // Stored before the push leaves, so that a crash does not shorten the pauses.
+            // Persist the cooldowns before sending the push, so that a crash cannot shorten them.
             self.rest(sql, &recipient, now_ms)?;
             if is_welcome(&delivery.topic) {
                 let values = [Value::integer(now_ms + WELCOME_REST_MS)?, recipient.key()];
@@ -290,7 +304,8 @@ impl Dispatcher {
         Ok(Some((Attempt { recipient, delivery }, post)))
     }
 
-    /// Builds the request. `None` if the settings no longer allow the target (PUSH-256).
+    /// Builds the HTTP request for a delivery. Returns `None` if the settings no longer allow the target
+    /// (PUSH-256).
     fn post(
         &self,
         sql: &impl Sql,
@@ -319,7 +334,8 @@ impl Dispatcher {
         })
     }
 
-    /// Begins the recipient's pause. Even a pause of 0 puts it behind its account's other recipients.
+    /// Starts the recipient's cooldown between pushes. Even a cooldown of 0 moves it behind its account's
+    /// other recipients.
     fn rest(&self, sql: &impl Sql, recipient: &Recipient, now_ms: u64) -> Result<(), SqlError> {
         let values = [
             Value::integer(now_ms + recipient.channel.rest_ms())?,

@@ -1,7 +1,9 @@
-//! Concurrency limits for attempts, so that no lane, slow host or account can take all slots. Start at `Slots::admits`.
+//! Concurrency limits for push attempts, so that no lane, slow host or account can occupy all slots. Start at
+//! `Slots::admits`.
 //!
-//! A recipient has one attempt at a time. Within a lane, an account has one at each host, so it never takes both slots of a
-//! host that others share. Only a push service that answers promptly may have more: callers cannot make it slow.
+//! A recipient has at most one attempt in flight. Within a lane, an account has at most one per host, so it
+//! never takes both slots of a shared host. A push service that responds promptly is exempt from the host and
+//! account limits, because callers cannot make it slow.
 
 use std::collections::VecDeque;
 
@@ -10,18 +12,21 @@ use conclave_sql::Value;
 
 use crate::target::Channel;
 
-/// Cloudflare lets one invocation wait for six answers. A seventh request would spend its deadline in a queue.
+/// The maximum number of concurrent attempts. Cloudflare lets an invocation wait for six responses at a time,
+/// so a seventh request would use up its deadline in a queue.
 const ATTEMPTS_MAX: usize = 6;
-/// Other people's webhooks leave two slots to the Worker's own agents and to browsers.
+/// The maximum number of concurrent attempts to third-party webhooks, which leaves two slots for the Worker's
+/// own agents and for browsers.
 const WEBHOOK_ATTEMPTS_MAX: usize = ATTEMPTS_MAX - 2;
 const HOST_ATTEMPTS_MAX: usize = 2;
 const ACCOUNT_ATTEMPTS_MAX: usize = 2;
-/// A push service is prompt while its answers take less than this, in milliseconds.
+/// The response time below which a push service counts as prompt and may use more slots, in milliseconds.
 const PROMPT_MS: u64 = 1_000;
-/// The host of the agents in the backend's own Worker. See `apps/cli/worker/own_agents.js`.
+/// The webhook host name of agents that run in the backend's own Worker. See `apps/cli/worker/own_agents.js`.
 const OWN_AGENTS_HOST: &str = "conclave.invalid";
 
-/// A class of recipients with its own queue and limits (a bulkhead). The numbers are stored.
+/// A class of recipients with its own queue and concurrency limits (a bulkhead). The discriminants are stored
+/// in the database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Lane {
     OwnAgents = 0,
@@ -30,7 +35,7 @@ pub(super) enum Lane {
 }
 
 impl Lane {
-    /// In the order in which they get a free slot.
+    /// All lanes, in the order in which they are offered a free slot.
     pub(super) const ALL: [Self; 3] = [Self::OwnAgents, Self::Webhooks, Self::Browsers];
 
     pub(super) fn of(channel: Channel, host: &str) -> Self {
@@ -48,7 +53,7 @@ impl From<Lane> for Value {
     }
 }
 
-/// A recipient, with all that decides whether it gets a slot.
+/// A recipient's id, with the attributes that determine whether it gets a slot for a push attempt.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Candidate {
     pub(super) recipient: Bytes,
@@ -59,9 +64,9 @@ pub(super) struct Candidate {
 
 #[derive(Debug, Default)]
 pub(super) struct Slots {
-    /// Each with the time at which its attempt began.
+    /// The recipients with an attempt in flight, each with the attempt's start time.
     taken: Vec<(Candidate, u64)>,
-    /// The latest few push services whose last answer was prompt.
+    /// The push services whose last response was prompt, limited to the most recent few.
     prompt_hosts: VecDeque<String>,
 }
 
@@ -80,7 +85,7 @@ impl Slots {
         }
     }
 
-    /// Whether an attempt may begin, given that its lane has room.
+    /// Returns whether an attempt for `candidate` may start, assuming that its lane has a free slot.
     pub(super) fn admits(&self, candidate: &Candidate, now_ms: u64) -> bool {
         if self
             .taken
@@ -107,7 +112,8 @@ impl Slots {
         self.taken.push((candidate, now_ms));
     }
 
-    /// `is_answered` is false if the host failed, or asked us to slow down.
+    /// Releases the candidate's slot, and records whether its push service responded promptly. `is_answered`
+    /// is false if the host failed or throttled the request.
     pub(super) fn free(&mut self, candidate: &Candidate, is_answered: bool, now_ms: u64) {
         let Some(index) = self.taken.iter().position(|(taken, _)| taken == candidate) else {
             return;

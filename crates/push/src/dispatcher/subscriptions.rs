@@ -1,8 +1,8 @@
-//! Runs UpdateSubscriptions in two transactions. Between them, the caller asks the shards to watch the added topics.
-//! Start at `Dispatcher::begin_update`.
+//! Runs UpdateSubscriptions in two transactions. In between, the caller asks the shards to watch the added
+//! topics. Start at `Dispatcher::begin_update`.
 //!
-//! The first transaction changes nothing that a client can see. It only lists the topics as possibly unused, so that
-//! maintenance releases them again if the update never ends.
+//! The first transaction changes nothing that a client can see. It only records the topics as possibly
+//! unused, so that maintenance releases them again if the update never completes.
 
 use std::{
     cell::RefCell,
@@ -18,12 +18,14 @@ use conclave_sql::{INTEGER_MAX, Sql, SqlError, Value};
 use super::{Dispatcher, Failure, counts::Counted, exhausted, maintenance, recipients::Recipient};
 use crate::calls::{Update, Watch};
 
-/// The most recipients of one account that subscribe to one topic. It limits the work that one envelope causes.
+/// The maximum number of an account's recipients that can subscribe to the same topic. This bounds the work
+/// that one envelope causes.
 pub const ACCOUNT_SUBSCRIBERS_MAX: u64 = 64;
-/// The most subscriptions of one account, unless one recipient may have more.
+/// The maximum number of subscriptions per account. If the per-recipient limit is higher, that applies
+/// instead.
 const ACCOUNT_SUBSCRIPTIONS_MAX: u32 = 100_000;
 
-/// The versions of the updates that are between their two transactions.
+/// The versions of the subscription updates that have started but not yet finished.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RunningUpdates(Rc<RefCell<BTreeSet<u64>>>);
 
@@ -33,7 +35,8 @@ impl RunningUpdates {
     }
 }
 
-/// An update that waits for the shards. While it exists, maintenance leaves its topics alone.
+/// A subscription update that is waiting for the shards to watch its topics. Maintenance does not release
+/// those topics while this value exists.
 #[derive(Debug)]
 pub struct RunningUpdate {
     watch: Watch,
@@ -41,7 +44,7 @@ pub struct RunningUpdate {
 }
 
 impl RunningUpdate {
-    /// The topics that their shards must watch before the update can end.
+    /// Returns the topics that the shards must be watching before the update can finish.
     #[must_use]
     pub const fn watch(&self) -> &Watch {
         &self.watch
@@ -54,11 +57,11 @@ impl Drop for RunningUpdate {
     }
 }
 
-/// What an update would change.
+/// The changes that a subscription update would make.
 struct Plan<'a> {
     recipient: Recipient,
     added: usize,
-    /// The removes that are stored.
+    /// The topics to remove, limited to those that the recipient is actually subscribed to.
     removed: Vec<&'a Bytes>,
 }
 
@@ -69,10 +72,11 @@ impl Plan<'_> {
 }
 
 impl Dispatcher {
-    /// Checks an update. A topic that is stored already is watched again too, which mends a shard that has lost it.
+    /// Validates a subscription update and returns the topics that the shards must watch. Topics that are
+    /// already subscribed to are included, which repairs a shard that has lost its watch.
     ///
     /// # Errors
-    /// NOT_FOUND, PERMISSION_DENIED, or RESOURCE_EXHAUSTED at a limit (PUSH-217).
+    /// NOT_FOUND, PERMISSION_DENIED, or RESOURCE_EXHAUSTED if a limit is reached (PUSH-217).
     pub fn begin_update(
         &self,
         sql: &impl Sql,
@@ -103,11 +107,11 @@ impl Dispatcher {
         })
     }
 
-    /// Applies the whole update, and renews the recipient. A new subscription starts at its topic's entry in `heads`; a
-    /// stored one keeps its start (PUSH-216).
+    /// Applies the whole update and renews the recipient. A new subscription starts at its topic's entry in
+    /// `heads`, while an existing one keeps its starting point (PUSH-216).
     ///
     /// # Errors
-    /// As [`Dispatcher::begin_update`], because other requests may have come in between.
+    /// Same as [`Dispatcher::begin_update`], because other requests may have run in between.
     pub fn end_update(
         &self,
         sql: &impl Sql,
@@ -173,7 +177,8 @@ impl Dispatcher {
             added,
             removed,
         };
-        // A recipient above a lowered limit can still renew, and shrink.
+        // Only check the limits when adding, so that a recipient over a lowered limit can still renew and
+        // unsubscribe.
         if plan.added > 0 {
             self.check_room(sql, &plan, update)?;
         }
@@ -194,7 +199,7 @@ impl Dispatcher {
 }
 
 fn store(sql: &impl Sql, recipient: &Recipient, add: &Subscription, start: u64) -> Result<(), SqlError> {
-    // No envelope will ever be in an epoch beyond the integers that SQL takes.
+    // Clamping to the largest SQL integer is harmless, because no envelope will ever have a higher epoch.
     let base = match add.hmac_keys.is_empty() {
         true => 0,
         false => add.hmac_epoch_base.min(INTEGER_MAX),
@@ -214,7 +219,7 @@ fn store(sql: &impl Sql, recipient: &Recipient, add: &Subscription, start: u64) 
     )
 }
 
-/// The version of the latest update.
+/// Returns the version of the latest subscription update.
 pub(super) fn version(sql: &impl Sql) -> Result<u64, SqlError> {
     number(sql, "SELECT version FROM state", &[])
 }
@@ -227,7 +232,8 @@ fn subscriptions_of(sql: &impl Sql, account: &str) -> Result<u64, SqlError> {
     )
 }
 
-/// Whether `count` recipients of `account` subscribe to `topic`. Reads the shorter list: the account's or the topic's.
+/// Returns whether at least `count` of the account's recipients subscribe to `topic`. Scans the account's
+/// recipients or the topic's subscribers, whichever list is shorter.
 fn has_subscribers(sql: &impl Sql, topic: &Bytes, account: &str, count: u64) -> Result<bool, SqlError> {
     let recipients = number(
         sql,

@@ -1,4 +1,4 @@
-//! Checks the safety invariants that every scenario must keep.
+//! Checks the safety invariants that must hold in every scenario.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -16,9 +16,9 @@ use conclave_crypto::{AgentId, RouterInstanceId, WIRE_VERSION, WireVersion, Wire
 /// The wire versions of a member's release. Every release accepts both test versions in history.
 #[derive(Clone)]
 pub(crate) struct Release {
-    /// The version it writes.
+    /// The wire version that the release writes.
     pub(crate) emits: WireVersion,
-    /// The versions it accepts in outer messages.
+    /// The wire versions that the release accepts in outer messages.
     pub(crate) live: WireVersions,
 }
 
@@ -39,24 +39,26 @@ pub(crate) struct Member {
     pub(crate) randomness: SeededRandomness,
     pub(crate) release: Release,
     pub(crate) policy: Policy,
-    /// The feed and the reading of each watched topic.
+    /// The feed and reading number of each watched topic. The number identifies the `Watch` effect, and is
+    /// passed back with each envelope.
     pub(crate) readers: BTreeMap<Vec<u8>, (Feed, u64)>,
-    /// All effects about requests and quotas, in order.
+    /// All effects that report a pending invitation or a quota, in order.
     pub(crate) notices: Vec<Effect>,
-    /// Whether the transport works.
+    /// Whether the member can reach the Router.
     pub(crate) online: bool,
-    /// Whether all ordered envelopes wait at its shell, where the engine can see them. Otherwise they arrive one by one.
+    /// Whether the engine can look ahead at all the envelopes that have been ordered but not yet delivered.
+    /// If false, it sees them one at a time.
     pub(crate) sees_unread: bool,
     pub(crate) transmits: VecDeque<Transmit>,
     /// The last delivered position of each watched feed.
     pub(crate) feeds: BTreeMap<Feed, u64>,
-    /// The bytes of all delivered envelopes.
+    /// The total size in bytes of all envelopes delivered to this member.
     pub(crate) downloaded_bytes: u64,
-    /// The Router instance that those positions belong to.
+    /// The Router instance that the positions in `feeds` belong to.
     pub(super) feeds_of: RouterInstanceId,
-    /// Reads of the store that the engine waits for.
+    /// The store reads that the engine is waiting for.
     pub(super) reads: VecDeque<(ReadId, Vec<Read>)>,
-    /// All recovery reports (and, below, stall reports), in order.
+    /// All recovery reports, in order.
     pub(crate) recoveries: Vec<(ConversationId, Option<RecoveryState>)>,
     pub(crate) stalls: Vec<(ConversationId, Option<Stall>)>,
     pub(crate) timers: BTreeMap<TimerId, u64>,
@@ -66,18 +68,18 @@ pub(crate) struct Member {
     pub(crate) sent: BTreeMap<RequestId, Result<SentPost, SendError>>,
     pub(crate) bound: BTreeMap<RequestId, PostId>,
     pub(crate) progress: Vec<(PostId, Stage)>,
-    /// The posts of the last preview.
+    /// The posts in the engine's latest preview of the newest unread posts.
     pub(crate) preview: Vec<PostIntent>,
     pub(crate) ignored: Vec<Ignored>,
     pub(crate) status: BTreeMap<ConversationId, ConversationStatus>,
     pub(crate) fatal: Option<Fatal>,
-    /// Whether its engine loads conversations on demand.
+    /// Whether the member's engine loads conversations on demand.
     pub(crate) is_lazy: bool,
     pub(crate) cache_events: Vec<CacheEvent>,
 }
 
 impl Member {
-    /// Agent `number`, whose engine is not open yet.
+    /// Creates a member for test agent `number`, without opening its engine.
     pub(super) fn new(number: usize) -> Self {
         Member {
             agent: Agent::new(number),
@@ -85,7 +87,7 @@ impl Member {
             engine: None,
             randomness: SeededRandomness::new(number as u64),
             release: Release::current(),
-            // The clock stands still while the world settles.
+            // Disable pacing, because the clock does not advance while the world settles.
             policy: Policy {
                 is_paced: false,
                 ..Policy::default()

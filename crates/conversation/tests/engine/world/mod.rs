@@ -1,10 +1,10 @@
-//! A deterministic test environment: members with engines, stores and timers, and a fake Router that can lose answers.
-//! The test controls every step. Start at `World`.
+//! A deterministic test environment: members with engines, stores and timers, and a fake Router that can lose
+//! responses. The test controls every step. Start at `World`.
 //!
 //! | file | purpose |
 //! | - | - |
-//! | `router` | orders messages and answers transmissions |
-//! | `member` | one agent and the log of its effects |
+//! | `router` | orders messages and responds to transmissions |
+//! | `member` | holds one agent and the log of its effects |
 //! | `transport` | delivers messages and advances time |
 //! | `seen` | inspects sent messages and stores, and injects hand-built messages |
 //! | `invariants` | checks the safety invariants |
@@ -29,18 +29,18 @@ pub(crate) use self::member::{Member, Release, text_of};
 pub(crate) use self::router::{Ordered, Router};
 pub(crate) use self::seen::kind_of;
 
-/// Where a member crashes while it handles its next input.
+/// The point at which a member crashes while handling its next input.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum CrashPoint {
-    /// Nothing of the step is durable.
+    /// Before the commit, so none of the step is persisted.
     BeforeCommit,
-    /// Its transitions are durable, and none of its effects happened.
+    /// After the step's transitions are persisted, but before any of its effects are carried out.
     AfterCommit,
 }
 
 pub(crate) struct World {
     pub(crate) now_ms: u64,
-    /// Members that crash at their next input.
+    /// The members that will crash while handling their next input, and at which point.
     pub(crate) crash_at: BTreeMap<usize, CrashPoint>,
     /// Byzantine members. The test builds their messages, and the invariants do not apply to them.
     pub(crate) deviants: Vec<usize>,
@@ -50,18 +50,21 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// Members in the order of their ids, so 0 and 1 are the first two. They are attached to the Router.
+    /// Creates a world with `members` members, all connected to the Router. Members are sorted by agent id,
+    /// so 0 and 1 have the two lowest ids.
     pub(crate) fn new(members: usize) -> Self {
         Self::with_router(RouterKind::Backend, members)
     }
 
-    /// Like [`new`](Self::new), with the specification's Router, which no product uses. It takes one message at a time.
-    /// Use it only to stop between two messages of a bundle, or to test that Router's retry identities.
+    /// Creates a world like [`new`](Self::new), but with the conversation specification's Router, which takes
+    /// one message at a time and is not used in production. Use it only to stop between two messages that
+    /// would otherwise be bundled, or to test that Router's retry identities.
     pub(crate) fn unbundled(members: usize) -> Self {
         Self::with_router(RouterKind::Specification, members)
     }
 
-    /// Like [`new`](Self::new). `agent` gets a member's index and its agent's number, and may give that agent another card.
+    /// Creates a world like [`new`](Self::new), with custom agents. `agent` receives each member's index and
+    /// agent number, and may return that agent with a different agent card.
     pub(crate) fn of(members: usize, agent: impl Fn(usize, usize) -> Agent) -> Self {
         let mut world = Self::opened_with(RouterKind::Backend, members, agent);
         for member in 0..members {
@@ -78,7 +81,7 @@ impl World {
         world
     }
 
-    /// Like [`new`](Self::new), but not attached yet.
+    /// Creates a world like [`new`](Self::new), but without connecting the members to the Router.
     pub(crate) fn detached(members: usize) -> Self {
         Self::opened_with(RouterKind::Backend, members, |_, number| Agent::new(number))
     }
@@ -112,7 +115,7 @@ impl World {
         world
     }
 
-    /// The membership of some members.
+    /// Returns the membership of a conversation between the members at these indexes.
     pub(crate) fn membership(&self, members: &[usize]) -> Membership {
         let cards = members
             .iter()
@@ -186,7 +189,7 @@ impl World {
         }
     }
 
-    /// Handles one input and begins its publishes, without committing the step.
+    /// Handles one input and starts the resulting publishes, but returns the step without committing it.
     pub(crate) fn step(&mut self, member: usize, input: Input) -> Step {
         let unread = self.unread(member);
         let heads = matches!(input, Input::Timer(TimerId::CacheTick)).then(|| self.heads(member));
@@ -197,7 +200,8 @@ impl World {
         self.end_batch(member, step)
     }
 
-    /// Unloads a lazy member's conversations and closes it. Returns when it is due.
+    /// Unloads a lazy member's conversations and closes it. Returns the time at which it is next due to wake,
+    /// if any.
     pub(crate) fn unload_all(&mut self, member: usize) -> Option<u64> {
         let heads = self.heads(member);
         let step = self.drive(member, |engine, context| engine.unload_all(&heads, context));
@@ -256,25 +260,25 @@ impl World {
         self.handle(member, Input::Choice(Box::new(choice)));
     }
 
-    /// Restarts a member with another policy.
+    /// Applies `change` to a member's policy and restarts the member.
     pub(crate) fn set_policy(&mut self, member: usize, change: impl FnOnce(&mut Policy)) {
         change(&mut self.members[member].policy);
         self.restart(member);
     }
 
-    /// Posts a text, settles, and returns whether the post is certified at its author.
+    /// Posts `text`, lets the world settle, and returns whether the author has certified the post.
     pub(crate) fn post(&mut self, member: usize, membership: &Membership, text: &str) -> bool {
         let request = self.send(member, membership, text);
         self.settle();
         self.members[member].sent.get(&request).is_some_and(Result::is_ok)
     }
 
-    /// Posts a text.
+    /// Submits `text` as a post from `member`, without letting the world settle.
     pub(crate) fn send(&mut self, member: usize, membership: &Membership, text: &str) -> RequestId {
         self.send_as(None, member, membership, text)
     }
 
-    /// Posts a text under an id that the host minted.
+    /// Submits `text` as a post, with the host-generated `post_id` if one is given.
     pub(crate) fn send_as(
         &mut self,
         post_id: Option<PostId>,
@@ -285,7 +289,7 @@ impl World {
         self.request(post_id, None, member, membership, text)
     }
 
-    /// Posts a text under a key.
+    /// Submits `text` as a post with the idempotency key `key`.
     pub(crate) fn send_once(
         &mut self,
         member: usize,

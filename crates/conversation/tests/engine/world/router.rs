@@ -7,10 +7,10 @@ use conclave_conversation::engine::{RouterKind, SendMode, SendOutcome, Transmit}
 use conclave_conversation::test_support::router_instance;
 use conclave_crypto::{EncodedSignedMessage, MessageId, RouterInstanceId};
 
-/// One ordered envelope.
+/// An envelope in the Router's log.
 #[derive(Clone)]
 pub(crate) struct Ordered {
-    /// The Router instance that ordered it.
+    /// The Router instance that ordered the envelope.
     pub(crate) instance: RouterInstanceId,
     pub(crate) position: u64,
     pub(crate) stored_ms: u64,
@@ -25,7 +25,8 @@ impl Ordered {
     }
 }
 
-/// Orders envelopes, and stores equal ones once. The specification's kind knows a message by its id, until it forgets it.
+/// A fake Router that orders envelopes and deduplicates identical ones. With `RouterKind::Specification`, it
+/// instead recognises a message by its id, until `forget` or `restart` is called.
 pub(crate) struct Router {
     pub(crate) instance: RouterInstanceId,
     pub(crate) log: Vec<Ordered>,
@@ -58,12 +59,12 @@ impl Router {
         self.known.clear();
     }
 
-    /// Forgets every retry identity, as eviction does.
+    /// Forgets every retry identity (the message ids by which retries are recognised), simulating eviction.
     pub(crate) fn forget(&mut self) {
         self.known.clear();
     }
 
-    /// Takes one transmission and answers it.
+    /// Handles one transmission and returns the Router's response.
     pub(crate) fn send(&mut self, transmit: &Transmit) -> SendOutcome {
         if transmit.expected_router_instance_id != self.instance {
             return SendOutcome::RouterRestarted {

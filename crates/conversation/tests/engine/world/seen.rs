@@ -47,7 +47,7 @@ impl World {
             .count()
     }
 
-    /// A member's verified history of a conversation.
+    /// Reads and verifies a member's history of a conversation.
     pub(crate) fn history(&self, member: usize, membership: &Membership) -> Vec<history::HistoryEntry> {
         history::read(
             &self.members[member].store.snapshot(),
@@ -72,13 +72,14 @@ impl World {
         self.router.append(envelope, Some(message));
     }
 
-    /// A message as its sender would publish it.
+    /// Returns `message` in the wire form in which its sender would publish it, with its hint.
     pub(crate) fn hinted(&self, membership: &Membership, message: &EncodedSignedMessage) -> HintedMessage {
         let sender = self.members.iter().find(|member| member.id() == message.sender());
         wire::hinted(message, membership, &sender.unwrap_or(&self.members[0]).agent)
     }
 
-    /// Publishes the topic signature of a member that runs no engine.
+    /// Publishes the topic signature of `signer` (its promise to keep reading the topic), bypassing its
+    /// engine.
     pub(crate) fn sign_topic(&mut self, signer: usize, membership: &Membership, keys: &TopicKeys) {
         let signature =
             TopicSignature::sign(membership, keys, &self.members[signer].agent.key).expect("a member");
@@ -86,7 +87,7 @@ impl World {
             .append(keys.publication(Epoch::GENESIS, &signature.encode()), None);
     }
 
-    /// The keys that honest members use.
+    /// Returns the topic keys that honest members use for the conversation.
     pub(crate) fn keys(&self, membership: &Membership) -> TopicKeys {
         let mut members = self.members.iter();
         members
@@ -94,7 +95,7 @@ impl World {
             .expect("one of the first two")
     }
 
-    /// A plaintext sealed to everyone by a member.
+    /// Seals `plaintext` in an outer message from `sender` to all members.
     pub(crate) fn outer(
         &mut self,
         sender: usize,
@@ -109,7 +110,7 @@ impl World {
             .into_encoded()
     }
 
-    /// As [`outer`](Self::outer), but some members cannot open it.
+    /// Seals `plaintext` like [`outer`](Self::outer), but so that the members in `away` cannot open it.
     pub(crate) fn outer_sealed_away(
         &mut self,
         sender: usize,

@@ -8,7 +8,7 @@ use conclave_conversation::membership::Membership;
 use super::router::Ordered;
 use super::{Member, World};
 
-/// The envelopes that wait at a member's shell.
+/// The envelopes that a member has received but not yet passed to its engine.
 pub(crate) struct Waiting(pub(crate) Vec<Delivered>);
 
 impl Unread for Waiting {
@@ -18,7 +18,7 @@ impl Unread for Waiting {
     }
 }
 
-/// The readers that have delivered everything.
+/// The reading numbers of the topic watches that have been read up to the topic's head.
 pub(crate) struct Heads(Vec<u64>);
 
 impl ShellState for Heads {
@@ -49,7 +49,7 @@ impl World {
         Heads(readers.map(|(_, (_, reading))| *reading).collect())
     }
 
-    /// The envelopes that a member's engine can see, and has not been given.
+    /// Returns the undelivered envelopes that a member's engine can look ahead at.
     pub(crate) fn unread(&self, member: usize) -> Waiting {
         let this = &self.members[member];
         let waiting = self.router.log.iter().filter_map(|ordered| {
@@ -90,7 +90,8 @@ impl World {
         self.handle(member, Input::FeedGap { conversation_id });
     }
 
-    /// The Router answers a member's first transmission. False when there is none.
+    /// Sends a member's oldest queued transmission to the Router, and passes the outcome to its engine.
+    /// Returns false if none is queued.
     pub(crate) fn transmit_one(&mut self, member: usize) -> bool {
         let Some(transmit) = self.members[member].transmits.pop_front() else {
             return false;
@@ -110,7 +111,8 @@ impl World {
         true
     }
 
-    /// The Router orders a member's first transmission, and the answer is lost.
+    /// Sends a member's oldest queued transmission to the Router, but loses the response, so the engine sees
+    /// a transport failure.
     pub(crate) fn transmit_and_lose_the_answer(&mut self, member: usize) {
         let transmit = self.members[member]
             .transmits
@@ -127,7 +129,8 @@ impl World {
         );
     }
 
-    /// Answers a member's first transmission with any outcome.
+    /// Responds to a member's oldest queued transmission with the result of `outcome`, and returns that
+    /// transmission.
     pub(crate) fn answer(
         &mut self,
         member: usize,
@@ -148,7 +151,8 @@ impl World {
         transmit
     }
 
-    /// Hands a member the next message of one of its feeds. False when it has read everything.
+    /// Delivers the next unread envelope on any of a member's feeds. Returns false if there is nothing to
+    /// deliver.
     pub(crate) fn deliver_one(&mut self, member: usize) -> bool {
         let Some(input) = self.take_unread(member) else {
             return false;
@@ -157,7 +161,7 @@ impl World {
         true
     }
 
-    /// Returns the next message of one of a member's feeds, and counts it as read.
+    /// Marks the next unread envelope on any of a member's feeds as read, and returns it as an engine input.
     pub(crate) fn take_unread(&mut self, member: usize) -> Option<Input> {
         let this = &self.members[member];
         if !this.online || this.engine.is_none() {
@@ -176,7 +180,7 @@ impl World {
         Some(self.read(member, &ordered))
     }
 
-    /// Delivers one message to a member, regardless of its position.
+    /// Delivers `ordered` to a member, regardless of its position in the log.
     pub(crate) fn deliver(&mut self, member: usize, ordered: &Ordered) {
         let input = self.read(member, ordered);
         self.handle(member, input);
@@ -189,7 +193,7 @@ impl World {
         self.input(member, ordered)
     }
 
-    /// Converts an ordered message to an engine input.
+    /// Converts an envelope from the Router's log to an input for a member's engine.
     pub(crate) fn input(&self, member: usize, ordered: &Ordered) -> Input {
         Input::Delivered(Box::new(self.delivered(member, ordered)))
     }
@@ -245,7 +249,8 @@ impl World {
         true
     }
 
-    /// Lets time pass, and processes the messages and timers of that time.
+    /// Advances the clock by `duration_ms`, firing the timers that fall due and settling the world after
+    /// each.
     pub(crate) fn pass(&mut self, duration_ms: u64) {
         let until_ms = self.now_ms + duration_ms;
         let is_due = |member: &Member| member.timers.values().any(|at_ms| *at_ms <= until_ms);

@@ -5,8 +5,10 @@ use aes_gcm::aes::{
     cipher::{BlockCipherEncrypt, KeyInit},
 };
 
-/// A ciphertext of four blocks, and the tag it has under both keys. The tags differ by a polynomial in the two hash
-/// keys that is linear in the last block, which is chosen to make the difference vanish.
+/// Returns a four-block ciphertext and a tag that is valid for it under both keys.
+///
+/// The difference between the two tags is a polynomial in the two hash keys that is linear in the last block,
+/// so that block is chosen to make the difference zero.
 pub(crate) fn collision(keys: &[[u8; 32]; 2], iv: &[u8; 12], header: &[u8]) -> (Vec<u8>, [u8; 16]) {
     let mut ciphertext = vec![0x77; 64];
     ciphertext[48..].fill(0);
@@ -41,7 +43,7 @@ pub(crate) fn collision(keys: &[[u8; 32]; 2], iv: &[u8; 12], header: &[u8]) -> (
     (ciphertext, tags[0].to_be_bytes())
 }
 
-/// Multiplication in GCM's field, whose bits run from the most significant.
+/// Multiplies two elements of GCM's field, in which the most significant bit comes first.
 fn multiply(left: u128, mut right: u128) -> u128 {
     const REDUCTION: u128 = 0xe1 << 120;
     let mut product = 0;
@@ -58,7 +60,7 @@ fn multiply(left: u128, mut right: u128) -> u128 {
     product
 }
 
-/// `value` to the power `2^128 - 2`.
+/// Returns the inverse of `value` in GCM's field by raising it to the power `2^128 - 2`.
 fn invert(value: u128) -> u128 {
     let mut power = value;
     let mut inverse = 1 << 127;

@@ -5,7 +5,7 @@ use aes_kw::KwAes256;
 use conclave_crypto::{AgentCard, AgentId, MessageId, base64url, x25519};
 use sha2::{Digest, Sha256};
 
-/// Where the ephemeral keys go.
+/// The location of the ephemeral keys in a sealed body.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Layout {
     InHeader,
@@ -19,10 +19,10 @@ pub(crate) struct HandSealed {
     pub(crate) message_id: MessageId,
     pub(crate) salted: Vec<u8>,
     pub(crate) commitment: [u8; 32],
-    /// One per recipient. An honest sender uses the same key for all.
+    /// The content key to wrap for each recipient. An honest sender uses the same key for all of them.
     pub(crate) content_keys: Vec<[u8; 32]>,
     pub(crate) iv: [u8; 12],
-    /// One per recipient.
+    /// The ephemeral secret for each recipient.
     pub(crate) ephemeral_secrets: Vec<[u8; 32]>,
     pub(crate) layout: Layout,
     /// Transforms the correct header into the one that is sent.
@@ -58,7 +58,7 @@ impl HandSealed {
         }
     }
 
-    /// The base64url of the header.
+    /// Returns the protected header in base64url.
     pub(crate) fn protected(&self) -> String {
         let epk = match self.layout {
             Layout::InEntries => String::new(),
@@ -121,7 +121,7 @@ impl HandSealed {
     }
 }
 
-/// An entry that carries its ephemeral key.
+/// Returns the JSON of a recipient entry that carries its own ephemeral key.
 pub(crate) fn entry_with_key(encrypted_key: &str, ephemeral_key: &[u8; 32]) -> String {
     let x = base64url::encode(ephemeral_key);
     format!(

@@ -22,7 +22,7 @@ pub(crate) fn bytes<const N: usize>(hex: &str) -> [u8; N] {
     hex::decode(hex).unwrap().try_into().unwrap()
 }
 
-/// RFC 8032 test 1.
+/// Returns the test Registry's key, taken from test 1 of RFC 8032.
 pub(crate) fn registry_key() -> AgentKey {
     AgentKey::from_seed(bytes(
         "9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60",
@@ -68,7 +68,7 @@ pub(crate) fn card_b() -> AgentCard {
     AgentCard::issue(&registry_key(), claims_b())
 }
 
-/// Agent number `id`, with a key and a card of its own.
+/// Returns a distinct key and agent card for test agent number `id`.
 pub(crate) fn agent(id: u8) -> (AgentKey, AgentCard) {
     let key = AgentKey::from_seed([id; 32]);
     let card = AgentCard::issue(
@@ -82,7 +82,7 @@ pub(crate) fn message_id(byte: u8) -> MessageId {
     MessageId::from_bytes([byte; 16])
 }
 
-/// Signs `body` as a message from A.
+/// Signs `body` as a message from test agent A.
 pub(crate) fn message_of_a(recipients: &[AgentId], id: u8, body: &[u8]) -> SignedMessage {
     SignedMessage::sign(
         &card_a(),
@@ -99,7 +99,7 @@ pub(crate) fn version(text: &str) -> WireVersion {
     text.parse().unwrap()
 }
 
-/// A JWS over exactly these header and payload texts, canonical or not, validly signed.
+/// Builds a validly signed JWS from exactly the given header and payload, whether or not they are canonical.
 pub(crate) fn forge_jws(key: &AgentKey, header: &str, payload: &str) -> Vec<u8> {
     let protected = base64url::encode(header.as_bytes());
     let payload = base64url::encode(payload.as_bytes());
@@ -115,7 +115,7 @@ pub(crate) fn jws_text(payload: &str, protected: &str, signature: &[u8; 64]) -> 
     .into_bytes()
 }
 
-/// The header and payload texts of a JWS.
+/// Returns the decoded header and payload of a JWS.
 pub(crate) fn jws_parts(jws: &[u8]) -> (String, String) {
     let value: serde_json::Value = serde_json::from_slice(jws).unwrap();
     let text = |value: &serde_json::Value| {
@@ -138,7 +138,8 @@ impl Randomness for Scripted {
     }
 }
 
-/// Returns the fixed "random" bytes of the test vectors for this many recipients.
+/// Returns a randomness source that yields the fixed bytes used to seal the test vector with this number of
+/// recipients.
 pub(crate) fn scripted_seal(recipients: u8) -> Scripted {
     let mut bytes = vec![0x5a; 32];
     bytes.extend(0x10..=0x2f);

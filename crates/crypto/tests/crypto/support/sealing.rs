@@ -1,4 +1,4 @@
-//! Helpers that put a sealed body into A's message number 3 and try to open it.
+//! Helpers that embed a sealed body in a message from test agent A, with message id 3, and try to open it.
 
 use super::hand_sealed::HandSealed;
 use super::*;
@@ -7,12 +7,12 @@ use serde_json::Value;
 
 pub(crate) const PLAINTEXT: &[u8] = b"sealed outer body";
 
-/// `body` in A's message number 3 to A.
+/// Signs `body` as a message from agent A to itself, with message id 3.
 pub(crate) fn to_a(body: &[u8]) -> SignedMessage {
     message_of_a(&[card_a().agent_id()], 3, body)
 }
 
-/// `body` in A's message number 3 to A and B.
+/// Signs `body` as a message from agent A to agents A and B, with message id 3.
 pub(crate) fn to_a_and_b(body: &[u8]) -> SignedMessage {
     message_of_a(&[card_a().agent_id(), card_b().agent_id()], 3, body)
 }
@@ -25,14 +25,14 @@ pub(crate) fn opens_for_b(message: &SignedMessage) -> bool {
     open(&card_b(), &key_b(), message).is_ok()
 }
 
-/// The two-recipient vector with one edit of its JSON.
+/// Returns the two-recipient test vector after applying `edit` to its JSON.
 pub(crate) fn edited(edit: impl Fn(&mut Value)) -> Vec<u8> {
     let mut value: Value = serde_json::from_slice(SEALED_BODY_A_B).unwrap();
     edit(&mut value);
     conclave_crypto::canonical_json::encode(&value)
 }
 
-/// Changes the first character of a string.
+/// Returns a copy of a JSON string with its first character changed.
 pub(crate) fn damaged(text: &Value) -> Value {
     let text = text.as_str().unwrap();
     let first = if text.starts_with('A') { "B" } else { "A" };

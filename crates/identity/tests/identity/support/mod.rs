@@ -71,7 +71,7 @@ impl Log {
         candidate.admit(&history, &inputs, &mut self.cache)
     }
 
-    /// The state after the stored updates.
+    /// Returns the inbox's state after replaying the stored updates.
     pub(crate) fn state(&mut self) -> Arc<AssociationState> {
         let history = replay(&self.history, &mut self.cache).expect("sound");
         Arc::new(history.state().expect("an open inbox").clone())

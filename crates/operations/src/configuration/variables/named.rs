@@ -1,4 +1,4 @@
-//! The table that maps each variable's name to its setting and its range.
+//! The table that maps each variable's name to its setting and its valid range.
 
 use conclave_envelope::Editions;
 use conclave_identity::handle::MAX_NAME_LENGTH;
@@ -14,16 +14,18 @@ use conclave_topiclog::{
 use super::{IDENTIFIER, MAX_PONG_WAIT_MS, OPERATOR_TOKEN, SettingsBuilder};
 use crate::configuration::{Placement, Privilege, exposure::Allowed, parse};
 
-/// The highest published limit on the members of a group.
+/// The maximum value of the published limit on members per group.
 const GROUP_MEMBERS_MAX: u32 = 65_535;
 
-/// The highest published limit on the installations of an inbox. One identity update can revoke this many (IDENT-094).
+/// The maximum value of the published limit on installations per inbox. This is as many as one identity
+/// update can revoke (IDENT-094).
 const INSTALLATIONS_MAX: u32 = 100;
 
 /// Parses a variable's value and stores it, or returns why it is invalid.
 type Set = fn(&mut SettingsBuilder, &str) -> Result<(), String>;
 
-/// All variables except those for limits, credentials and chains. Names omit [`super::PREFIX`].
+/// The name and setter of every variable except those for limits, credentials and chains. Names omit
+/// [`super::PREFIX`].
 pub(super) const NAMED: &[(&str, Set)] = &[
     (IDENTIFIER, |builder, value| {
         builder.is_named = true;
