@@ -1,5 +1,6 @@
 // @ts-check
-// The WebSocket of `edge/src/call_socket.rs`. It waits for its caller's head frame, then carries a stream and unary calls.
+// The WebSocket behind `edge/src/call_socket.rs`. It waits for the caller's head frame, then carries a stream and unary
+// calls.
 
 /** @import { BodySource, RequestSink, SocketCalls } from "./index.js" */
 import { waitUntil } from "cloudflare:workers";
@@ -17,7 +18,7 @@ export class CallSocket {
   /** The messages that arrive before admission. @type {Uint8Array[]} */
   #early = [];
   #first = Promise.withResolvers();
-  /** Aborts when the caller is admitted, refused or gone. */
+  /** Aborted when the caller is admitted, is rejected or disconnects. */
   #waiting = new AbortController();
 
   constructor(/** @type {string} */ subprotocol, /** @type {number} */ earlyBytesMax) {
@@ -30,7 +31,7 @@ export class CallSocket {
       try {
         ours.close(GOING_AWAY_CLOSE_CODE);
       } catch {
-        // Expected: the socket is closed already.
+        // Expected: the socket is already closed.
       }
     };
     let bytes = 0;
@@ -53,7 +54,7 @@ export class CallSocket {
     });
   }
 
-  /** The client's first message, or `undefined` if the socket closes without one. */
+  /** Resolves with the client's first message, or with `undefined` if the socket closes without one. */
   async firstMessage() {
     await this.#first.promise;
     return this.#early.shift();
@@ -66,8 +67,12 @@ export class CallSocket {
   }
 
   /**
-   * Sends the greeting and runs the stream. A message that starts with a head frame is a call.
-   * @param {Uint8Array} greeting @param {BodySource} source @param {RequestSink} requests @param {SocketCalls} calls
+   * Sends the greeting and runs the stream. An incoming message that starts with a head frame is handled as a unary
+   * call.
+   * @param {Uint8Array} greeting
+   * @param {BodySource} source
+   * @param {RequestSink} requests
+   * @param {SocketCalls} calls
    */
   run(greeting, source, requests, calls) {
     if (this.#waiting.signal.aborted) return source.cancel();
@@ -78,7 +83,7 @@ export class CallSocket {
       if (bytes[0] !== HEAD_FLAG) return requests.message(bytes);
       try {
         const answer = calls.answer(bytes, this.#socket.bufferedAmount > SOCKET_BUFFER_BYTES_MAX);
-        // A call must finish and free its memory, even if its client goes.
+        // A call must finish and free its memory, even if the client disconnects.
         waitUntil(answer.then((answered) => this.#send(answered)));
       } catch (reason) {
         isRefused = true;
@@ -94,7 +99,7 @@ export class CallSocket {
     try {
       this.#socket.send(message);
     } catch {
-      // Expected: the socket has closed. The client repeats its unanswered calls over HTTP.
+      // Expected: the socket has closed. The client retries its unanswered calls over HTTP.
     }
   }
 }

@@ -8,7 +8,10 @@ import { lostResponse } from "./http.js";
 import { callInstance, replaceInstanceWith } from "./instance.js";
 import { objectClass } from "./object.js";
 
-/** Makes an instance, and undoes what the crate `worker` does at its start. That includes changing a global, which the app may share. */
+/**
+ * Creates a WebAssembly instance and undoes the start-up side effects of the `worker` crate: its panic hook, and its
+ * change to the global `Error.stackTraceLimit`, which the app may share.
+ */
 function start(/** @type {() => void} */ instantiate) {
   const limit = Reflect.get(Error, "stackTraceLimit");
   instantiate();
@@ -24,7 +27,8 @@ export const ConclaveShard = objectClass("shard", "ConclaveShard");
 export const ConclaveRegistry = objectClass("registry", "ConclaveRegistry");
 
 /**
- * Only `conclave/worker` calls this. As a method of the default export, a service binding could call it too.
+ * Suspends a user or lifts the suspension. Only `conclave/worker` calls this. It is not a method of the default export,
+ * because a service binding could then call it too.
  * @type {typeof handleSuspension}
  */
 export function setSuspended(env, ctx, userId, isSuspended) {
@@ -33,14 +37,18 @@ export function setSuspended(env, ctx, userId, isSuspended) {
 
 export default {
   /**
-   * The runtime never passes `login`. `conclave/worker` does, in apps/cli/worker.
-   * @param {Request} request @param {object} env @param {ExecutionContext} ctx @param {AppLogin} [login]
+   * Handles an HTTP request. `login` is passed only by `conclave/worker` (in apps/cli/worker), never by the runtime.
+   * @param {Request} request
+   * @param {object} env
+   * @param {ExecutionContext} ctx
+   * @param {AppLogin} [login]
    */
   async fetch(request, env, ctx, login) {
     const response = callInstance(() => handleFetch(request, env, ctx, login)).catch((error) =>
       lostResponse(request, error),
     );
-    // Without this, the runtime stops a call whose client has gone, and the call never frees its memory.
+    // Without this, the runtime would stop a call whose client has disconnected, and the call would never free its
+    // memory.
     ctx.waitUntil(response);
     return response;
   },

@@ -1,20 +1,22 @@
 // @ts-check
-// The body of a file's download. Each step has a deadline, because it holds a lease on memory.
+// Streams the response body of a file download. Each chunk has a deadline, because it holds a memory lease.
 
 /** @import { FileSource } from "./index.js" */
 import { waitUntil } from "cloudflare:workers";
 import { InstanceWatch } from "./instance.js";
 import { within } from "./platform.js";
 
-/** How long a client may take to read one step, which is at most 1 MiB. */
+/** How long a client may take to read one chunk of a download, which is at most 1 MiB. */
 const STEP_MS = 60_000;
-/** How often a step that waits for its client checks whether the download was evicted. */
+/** How often a download that is waiting for its client checks whether its memory has been evicted. */
 const EVICTION_CHECK_MS = 1_000;
 
 /**
- * Sends the bytes of `source` as fast as the client reads them. After a failure, the body is shorter than its
- * `content-length`, which every client notices. Frees `source` in the end.
- * @param {Headers} headers @param {number} length @param {FileSource} source
+ * Returns a response that streams the bytes of `source` as fast as the client reads them. After a failure, the body is
+ * shorter than its `content-length`, which every client detects. Frees `source` when done.
+ * @param {Headers} headers
+ * @param {number} length
+ * @param {FileSource} source
  */
 export function fileResponse(headers, length, source) {
   const { readable, writable } = new FixedLengthStream(length);
@@ -35,13 +37,13 @@ export function fileResponse(headers, length, source) {
     try {
       source.free();
     } catch {
-      // Expected: the WebAssembly instance is lost, and its count of memory with it.
+      // Expected: the WebAssembly instance is lost, along with its memory accounting.
     }
   };
   const sent = Promise.race([send(), watch.lost.then((error) => Promise.reject(error))]);
-  // Expected: the stream has already failed, because its client has gone.
+  // Expected: the stream has already failed, because the client has disconnected.
   const abort = (/** @type {unknown} */ error) => void writer.abort(error).catch(() => {});
-  // Otherwise the runtime drops the timer together with a client that has gone.
+  // Without `waitUntil`, the runtime would drop the timer when the client disconnects.
   waitUntil(sent.catch(abort).finally(release));
   return new Response(readable, { headers });
 }

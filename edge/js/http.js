@@ -1,16 +1,19 @@
 // @ts-check
-// The bodies and WebSockets of incoming requests.
+// Response bodies and WebSockets for incoming requests.
 //
-// This replaces the body streams of the crate `worker`. They live in WebAssembly, so a panic would leave the client waiting.
-// These end with UNAVAILABLE instead. They also send a page from a shard without copying it into WebAssembly and back.
+// This replaces the body streams of the `worker` crate, which live in WebAssembly, so a panic would leave the client
+// waiting. Our streams end with UNAVAILABLE instead. They also forward a page from a shard without copying it into
+// WebAssembly and back.
 
 /** @import { BodySource, RequestSink } from "./index.js" */
 import { InstanceWatch } from "./instance.js";
 import { within } from "./platform.js";
 
 /**
- * A response whose body, if it has one, is sent part by part and without a `content-length`.
- * @param {number} status @param {Headers} headers @param {Uint8Array[]} parts
+ * Creates a response whose body, if any, is sent one part at a time and without a `content-length`.
+ * @param {number} status
+ * @param {Headers} headers
+ * @param {Uint8Array[]} parts
  */
 export function wholeResponse(status, headers, parts) {
   if (parts.length === 0) return new Response(null, { status, headers });
@@ -25,7 +28,10 @@ export function wholeResponse(status, headers, parts) {
 
 const TEXT_TYPE = "application/grpc-web-text";
 
-/** A session splits long frames into pieces of this size (`PIECE_BYTES` in crates/topiclog/src/session/memory.rs). */
+/**
+ * The size of the pieces into which a stream session splits long frames (`PIECE_BYTES` in
+ * crates/topiclog/src/session/memory.rs).
+ */
 const FULL_PIECE_BYTES = 64 << 10;
 
 const UNAVAILABLE = 14;
@@ -66,33 +72,38 @@ export function lostResponse(/** @type {Request} */ request, /** @type {unknown}
   return wholeResponse(200, headers, []);
 }
 
-/** Notifies `requests` that its client is gone. Does nothing if the WebAssembly instance is lost. */
+/** Notifies `requests` that its client has disconnected. Does nothing if the WebAssembly instance is lost. */
 function tellLost(/** @type {Pick<RequestSink, "lost">} */ requests) {
   try {
     requests.lost();
   } catch {
-    // Expected: the instance is lost, which `instance.js` logs. The body's own watch ends the response.
+    // Expected: the instance is lost, which `instance.js` logs. The response body's own `InstanceWatch` ends the
+    // response.
   }
 }
 
 /**
- * As `streamResponse`, for a stream whose client sends as well: its frames come in the request's body.
+ * Like `streamResponse`, but for a bidirectional stream, where the client's frames arrive in the request body.
  *
- * If the response ends before the request, the runtime closes the connection. The client's next byte then resets it, and the
- * system drops all unsent bytes, the status among them. So the response waits up to `lingerMs` for the end of the request.
- * @param {Headers} headers @param {BodySource} source @param {RequestSink} requests
- * @param {Request} request @param {number} lingerMs
+ * If the response ends before the request, the runtime closes the connection. The client's next byte then resets it,
+ * and the operating system drops all unsent bytes, including the status. The response therefore waits up to `lingerMs`
+ * for the request to end.
+ * @param {Headers} headers
+ * @param {BodySource} source
+ * @param {RequestSink} requests
+ * @param {Request} request
+ * @param {number} lingerMs
  */
 export function duplexResponse(headers, source, requests, request, lingerMs) {
   let isOver = false;
   const receive = async () => {
-    // Reads as fast as `requests` takes the pieces. Once the response is over, discards the rest.
+    // Read only as fast as `requests` accepts the chunks. Once the response has ended, discard the rest.
     for await (const piece of request.body ?? []) {
       if (!isOver && !requests.push(piece)) await requests.ready();
     }
     requests.end();
   };
-  // Expected: the client has broken off its request.
+  // Expected: the client has aborted its request.
   const received = receive().catch(() => tellLost(requests));
   return streamResponse(headers, source, () => {
     isOver = true;
@@ -119,19 +130,21 @@ export function openSocket(/** @type {Headers} */ headers) {
 }
 
 /**
- * Sends a last message and closes, unless the other end has gone.
- * @param {WebSocket} webSocket @param {Uint8Array} message @param {number} code
+ * Sends a final message and closes the WebSocket. Does nothing if the peer has already disconnected.
+ * @param {WebSocket} webSocket
+ * @param {Uint8Array} message
+ * @param {number} code
  */
 export function sendLast(webSocket, message, code) {
   try {
     webSocket.send(message);
     webSocket.close(code);
   } catch {
-    // Expected: the client has gone; the close event handles that.
+    // Expected: the client has disconnected, which the close event handles.
   }
 }
 
-/** The close code for a gRPC status code. */
+/** Returns the WebSocket close code for a gRPC status code. */
 export function closeCodeOf(/** @type {number} */ status) {
   return status === 0 ? NORMAL_CLOSE_CODE : STATUS_CLOSE_CODE + status;
 }
@@ -164,7 +177,7 @@ export function runStream(ours, source, requests) {
       source.cancel();
       ours.close();
     } catch {
-      // Expected: the socket is closed already, or its instance is lost.
+      // Expected: the socket is already closed, or the WebAssembly instance is lost.
     }
   };
   ours.addEventListener("message", ({ data }) => {
@@ -173,7 +186,7 @@ export function runStream(ours, source, requests) {
       if (data instanceof ArrayBuffer) requests.message(new Uint8Array(data));
       else requests.text();
     } catch {
-      // Expected: the instance is lost, and its watch ends the stream.
+      // Expected: the WebAssembly instance is lost, and `watch` ends the stream.
     }
   });
   ours.addEventListener("close", leave);
@@ -204,7 +217,8 @@ export function runStream(ours, source, requests) {
     ours.close(closeCodeOf(status));
   };
   deliver().catch(() => {
-    // Expected: the socket has closed, or the instance is lost. `instance.js` logs a loss, and the watch sends the status.
+    // Expected: the socket has closed, or the instance is lost. In the latter case, `instance.js` logs the loss and
+    // `watch` sends the status.
     if (!watch.isLost) leave();
   });
 }
@@ -229,7 +243,8 @@ const KEEP_OPEN_MS = 3_600_000;
  */
 export function streamResponse(headers, source, beforeClose) {
   const watch = new InstanceWatch();
-  // The runtime ends a request as hung when it has no timer and no I/O pending. An idle stream may have neither.
+  // The runtime terminates a request as hung when it has neither a timer nor I/O pending, which can be true of an idle
+  // stream.
   const keepOpen = setInterval(() => {}, KEEP_OPEN_MS);
   let isCancelled = false;
   let mayBeInFrame = false;
@@ -250,7 +265,7 @@ export function streamResponse(headers, source, beforeClose) {
     {
       start(controller) {
         watch.lost.then(() => {
-          // A client would read trailers in the middle of a frame as the bytes of a message.
+          // A client would misread trailers sent in the middle of a frame as message bytes.
           if (mayBeInFrame) return breakOff(controller, LOST_MESSAGE);
           controller.enqueue(lostTrailers(headers.get("content-type")));
           return close(controller);
@@ -265,7 +280,7 @@ export function streamResponse(headers, source, beforeClose) {
           else if (!isCancelled && source.isCut()) breakOff(controller, "the client does not read the stream");
           else await close(controller);
         } catch (error) {
-          // After a trap, the watch sends the status. Rethrowing would break off the response before that.
+          // After a trap, `watch` sends the status. Rethrowing would abort the response before it could do so.
           if (!watch.isLost) throw error;
         }
       },

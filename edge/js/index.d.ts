@@ -16,7 +16,10 @@ export function handleSuspension(
   isSuspended: boolean,
 ): Promise<void>;
 
-/** Says who makes one call. `authorization` is the call's credential, which may have come in a head frame or a subprotocol. */
+/**
+ * The app's callback that identifies the caller of one call. `authorization` is the call's credential, which may have
+ * arrived in a head frame or a WebSocket subprotocol.
+ */
 export type AppLogin = (authorization: string | undefined) => Promise<{ user: string } | { agent: string } | null>;
 
 export class ObjectHost {

@@ -1,27 +1,28 @@
 // @ts-check
-// Replaces the WebAssembly instance after a panic, and keeps the old instance from being used again.
+// Replaces the WebAssembly instance after a panic, and prevents the old instance from being used again.
 //
 // The Worker and all Durable Objects of an isolate share one instance. An exception that escapes WebAssembly (a Rust
 // panic, a trap, a stack overflow, an uncaught JavaScript error) skips all cleanup: cells stay borrowed, futures are
 // never polled again, and memory cannot be trusted. The instance is then "lost":
 //
 // 1. Every further call into it throws.
-// 2. A new instance replaces it before the turn ends. The generated glue numbers its instances, so an old object or
-//    callback throws instead of touching the new instance.
+// 2. A new instance replaces it before the event loop turn ends. The generated glue numbers its instances, so a stale
+//    object or callback throws instead of touching the new instance.
 // 3. Each request and object with state in it is notified in its own context (`InstanceWatch`), and fails or restarts.
 //
-// At its CPU limit, Cloudflare ends an invocation without an exception: no `catch` and no `finally` runs. So calls into the instance
-// are counted in and out. If one is still open when an event or a Rust task begins, the instance is lost too. Until then, a callback
-// may still store a result and wake its task, but no task runs.
+// At the CPU limit, Cloudflare terminates an invocation without an exception, so no `catch` or `finally` block runs.
+// Calls into the instance are therefore counted on entry and exit. If a call is still open when an event or a Rust task
+// starts, the instance is also considered lost. Until then, a callback may still store a result and wake its task, but
+// no task runs.
 //
 // xtask/src/build/glue.rs makes the glue pass each new instance's exports through `guardExports`.
 //
-// Decision 0001 says why we do not use the recovery of the crate `worker`.
+// Decision 0001 explains why we do not use the `worker` crate's own recovery.
 
 let generation = 0;
 let lost = false;
 let losingTurn = false;
-/** The calls into the instance that have neither returned nor thrown. */
+/** The number of calls into the WebAssembly instance that have neither returned nor thrown. */
 let openCalls = 0;
 let replaceInstance = () => {};
 
@@ -29,42 +30,50 @@ const watches = new Set();
 const forgotten = new FinalizationRegistry((reference) => watches.delete(reference));
 
 /**
- * Rust schedules every poll of a future with this function, which the glue imports in place of the global one. The runtime's own
- * version builds a native wrapper for each task, which took a fifth of the time of a delivery. A promise uses the same queue.
+ * Schedules `task` as a microtask. The glue imports this in place of the global function, so Rust uses it for every
+ * poll of a future. The runtime's own version builds a native wrapper for each task, which accounted for a fifth of the
+ * time to deliver an envelope. A promise uses the same queue.
  */
 export function queueMicrotask(/** @type {() => void} */ task) {
   Promise.resolve().then(() => (openCalls > 0 ? loseCutShort() : task()));
 }
 
-/** Sets the function that replaces the instance. Called once, before the first instance exists. */
+/** Sets the function that replaces a lost WebAssembly instance. Called once, before the first instance exists. */
 export function replaceInstanceWith(/** @type {() => void} */ replace) {
   replaceInstance = replace;
 }
 
-/** Returns the number of the current instance, from 0. Call `ensureInstance` first. */
+/** Returns the generation number of the current WebAssembly instance, starting at 0. Call `ensureInstance` first. */
 export function instanceGeneration() {
   return generation;
 }
 
-/** Whether the current turn is the one in which the instance was lost. */
+/** Returns whether the WebAssembly instance was lost in the current event loop turn. */
 export function isLosingTurn() {
   return losingTurn;
 }
 
-/** Replaces a lost instance if that has not happened yet. Call it before entering WebAssembly, and never from inside. */
+/**
+ * Replaces the WebAssembly instance if it has been lost. Call this before entering WebAssembly, and never from inside
+ * it.
+ */
 export function ensureInstance() {
   if (openCalls > 0) loseCutShort();
   if (lost) replace();
 }
 
 /**
- * Watches the current instance. When it has been lost and replaced, `lost` resolves with the error, in the context that
- * created the watch. Keep a reference to the watch, or it is garbage collected.
+ * Watches for the loss of the current WebAssembly instance. Once the instance has been lost and replaced, `lost`
+ * resolves with the error, in the context that created the watch. Keep a reference to the watch, or it will be garbage
+ * collected.
  */
 export class InstanceWatch {
   #reference = new WeakRef(this);
   #resolve;
-  /** Whether the instance was lost while it was watched. This is set at once, whereas `lost` resolves in a later microtask. */
+  /**
+   * Whether the instance was lost while being watched. This is set synchronously, whereas `lost` resolves in a later
+   * microtask.
+   */
   isLost = false;
 
   constructor() {
@@ -75,7 +84,7 @@ export class InstanceWatch {
     forgotten.register(this, this.#reference, this);
   }
 
-  /** Ends the watch: `lost` stays unresolved. */
+  /** Stops watching the instance, leaving `lost` unresolved. */
   end() {
     watches.delete(this.#reference);
     forgotten.unregister(this);
@@ -87,9 +96,12 @@ export class InstanceWatch {
 }
 
 /**
- * Calls `enter`, which calls an async export, and settles as its promise does. Rejects if the instance is lost before that,
- * because the promise would then never settle. Never throws, even if the export traps before it returns.
- * @template T @param {() => Promise<T>} enter @returns {Promise<T>}
+ * Runs `enter`, which calls an async WebAssembly export, and settles with its result. Rejects if the instance is lost
+ * first, because the export's promise would then never settle. Never throws synchronously, even if the export traps
+ * before it returns.
+ * @template T
+ * @param {() => Promise<T>} enter
+ * @returns {Promise<T>}
  */
 export async function callInstance(enter) {
   ensureInstance();
@@ -112,7 +124,10 @@ function replace() {
   }
 }
 
-/** The current turn is not the one that was cut short, so its object may keep its writes. */
+/**
+ * Marks the instance as lost because the runtime terminated an earlier invocation inside it. The current turn is not
+ * the one that was interrupted, so its Durable Object may keep its writes.
+ */
 function loseCutShort() {
   openCalls = 0;
   lose("the runtime has ended an invocation inside it", false);
@@ -125,14 +140,14 @@ function lose(error, isInThisTurn) {
   const watching = [...watches].map((reference) => reference.deref()).filter(Boolean);
   watches.clear();
   for (const watch of watching) watch.isLost = true;
-  // In a microtask, the lost instance is off the stack, and the turn's writes are not committed yet.
+  // By the time a microtask runs, the lost instance is off the stack, but the turn's writes are not yet committed.
   queueMicrotask(() => {
     losingTurn = isInThisTurn;
     try {
       ensureInstance();
     } finally {
       for (const watch of watching) watch.tell(error);
-      // Microtasks run in order: those that `tell` caused in this context run before this one.
+      // Microtasks run in order, so those that `tell` queued in this context run before this one.
       queueMicrotask(() => {
         losingTurn = false;
       });

@@ -1,8 +1,8 @@
 // @ts-check
-// The Durable Object classes. Each object passes its events to an `ObjectHost` in WebAssembly.
+// The Durable Object classes. Each object forwards its events to an `ObjectHost` in WebAssembly.
 //
-// This replaces `#[durable_object]` of the crate `worker`, whose objects keep the writes of a turn that panicked. These
-// objects restart, which discards those writes.
+// This replaces the `worker` crate's `#[durable_object]`, whose objects keep the writes of a turn that panicked. Our
+// objects restart instead, which discards those writes.
 
 import { DurableObject } from "cloudflare:workers";
 import { ObjectHost } from "./index.js";
@@ -12,7 +12,10 @@ import { claimJurisdiction, enterJurisdiction, isInJurisdiction } from "./placem
 /** The storage key of the object's name. The runtime provides the name only when the object is called by name. */
 const NAME_KEY = "conclave.name";
 
-/** How often to try an alarm: a little below the count at which the runtime drops it. */
+/**
+ * The number of retries after which a failing alarm is rescheduled. Slightly below the count at which the runtime would
+ * drop the alarm.
+ */
 const ALARM_ATTEMPTS = 4;
 
 /** How long to postpone an alarm that keeps failing. */
@@ -32,7 +35,10 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
       this.#isPlaced = true;
     }
 
-    /** Called by the object of the same name in a jurisdiction. See `placement.js`. */
+    /**
+     * Records `wanted` as the deployment's jurisdiction if this object is unused, and returns the recorded
+     * jurisdiction. Called by the object of the same name inside that jurisdiction. See `placement.js`.
+     */
     claimJurisdiction(/** @type {string} */ wanted) {
       return claimJurisdiction(this.ctx.storage, wanted);
     }
@@ -78,7 +84,7 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
       }
     }
 
-    /** Runs a method. The request and the answer are bytes. */
+    /** Handles an RPC by running `method` on the host. The request and the response are encoded as bytes. */
     call(/** @type {string} */ method, /** @type {Uint8Array} */ body) {
       return this.#run((host) => host.call(method, body));
     }
@@ -89,7 +95,10 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
       return new Response(null, { status: 404 });
     }
 
-    /** Accepts a message stream. Its id is a socket tag, so it survives hibernation and a new host. */
+    /**
+     * Accepts a WebSocket for a message stream. The stream's id is stored as a socket tag, so it survives hibernation
+     * and replacement of the host.
+     */
     async #accept() {
       const { 0: theirs, 1: ours } = new WebSocketPair();
       const [socket] = crypto.getRandomValues(new BigUint64Array(1));

@@ -1,14 +1,16 @@
 // @ts-check
-// Creates objects in the configured place, and refuses a change of jurisdiction.
+// Creates Durable Objects in the configured location, and rejects a change of jurisdiction.
 //
-// One name means a different object in each jurisdiction, so a change would silently start an empty deployment. To detect
-// it, a new object in a jurisdiction registers with its *twin*: the object of the same name outside all jurisdictions.
+// The same name refers to a different object in each jurisdiction, so a change would silently start an empty
+// deployment. To detect this, a new object in a jurisdiction registers with its *twin*: the object of the same name
+// outside all jurisdictions.
 
 /** The storage key of the deployment's jurisdiction. Absent if it has none. */
 const JURISDICTION_KEY = "conclave.jurisdiction";
 
 /**
- * Wraps a namespace so that every stub has the placement. Any call may be an object's first.
+ * Wraps a namespace so that every stub uses the given location hint and jurisdiction, because any call may be the one
+ * that creates an object.
  * @param {DurableObjectNamespace} namespace
  * @param {DurableObjectLocationHint | undefined} locationHint
  * @param {DurableObjectJurisdiction | undefined} jurisdiction
@@ -21,8 +23,11 @@ export function placed(namespace, locationHint, jurisdiction) {
 }
 
 /**
- * Runs in the twin. Records `wanted` unless the object was used before. Returns the jurisdiction, or "" for none.
- * @param {DurableObjectStorage} storage @param {string} wanted @returns {string}
+ * Records `wanted` as the deployment's jurisdiction, unless the object has been used before. Returns the recorded
+ * jurisdiction, or "" for none. Runs in the twin (the object of the same name outside all jurisdictions).
+ * @param {DurableObjectStorage} storage
+ * @param {string} wanted
+ * @returns {string}
  */
 export function claimJurisdiction({ kv, sql }, wanted) {
   // The runtime's own tables start with an underscore.

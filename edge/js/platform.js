@@ -1,11 +1,11 @@
 // @ts-check
 // The Worker's outgoing connections: message streams to shards, and HTTP requests to other servers.
 //
-// This replaces `WebSocket::events` and `Fetch` of the crate `worker`. Its event queue has no limit; ours holds 8 MiB. Its
-// body stream reports an aborted transfer as a normal end.
+// This replaces `WebSocket::events` and `Fetch` from the `worker` crate. That crate's event queue is unbounded, whereas
+// ours holds up to 8 MiB, and its body stream reports an aborted transfer as a normal end.
 
 /**
- * The value of `promise`, or `undefined` once `milliseconds` have passed.
+ * Resolves with the value of `promise`, or with `undefined` if it has not settled within `milliseconds`.
  * @type {<T>(milliseconds: number, promise: Promise<T>) => Promise<T | undefined>}
  */
 export function within(milliseconds, promise) {
@@ -15,7 +15,7 @@ export function within(milliseconds, promise) {
   });
 }
 
-/** Joins the pieces of a body. */
+/** Concatenates the chunks of a body into one array. */
 export function concatenate(/** @type {Uint8Array[]} */ pieces) {
   if (pieces.length === 1) return pieces[0];
   const whole = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
@@ -65,13 +65,13 @@ class Upstream {
     this.wake();
   }
 
-  /** Sends one message, if the other end is still there. */
+  /** Sends one message. Does nothing if the stream has ended. */
   send(/** @type {Uint8Array} */ message) {
     if (this.#ended) return;
     try {
       this.#webSocket.send(message);
     } catch {
-      // Expected: the other end has gone; the close event handles that.
+      // Expected: the peer has disconnected, which the close event handles.
     }
   }
 
@@ -93,7 +93,7 @@ class Upstream {
     this.#ended = true;
   }
 
-  /** Closes the stream for good: `wake` is not called again. */
+  /** Closes the stream and clears `wake`, so that the callback is never called again. */
   drop() {
     this.wake = () => {};
     this.close();
@@ -103,7 +103,7 @@ class Upstream {
 /** A placeholder URL for opening a message stream to an object. It is never resolved. */
 const OBJECT_URL = "http://object/";
 
-/** A message stream to an object that is being opened. */
+/** A pending attempt to open a message stream to a Durable Object. */
 export class Connecting {
   #isWanted = true;
   /** @type {Upstream | undefined} */
@@ -111,7 +111,7 @@ export class Connecting {
 
   /** @param {DurableObjectNamespace} namespace @param {string} name @param {number} deadlineMs */
   constructor(namespace, name, deadlineMs) {
-    /** Resolves with the stream, or with `undefined` when the deadline passed. */
+    /** Resolves with the stream, or with `undefined` if the deadline passes first. */
     this.opened = within(deadlineMs, this.#open(namespace, name));
   }
 
@@ -132,11 +132,14 @@ export class Connecting {
 }
 
 /**
- * Posts `body`, or sends an uncached GET if there is none.
+ * Sends the JSON `body` in a POST request, or an uncached GET if there is no body.
  *
- * Resolves with the answer's bytes, with its HTTP status when that is not 200, with `null` when it is
- * longer than `maxBytes`, or with `undefined` when the deadline passed. A redirect is returned as its status.
- * @param {string} url @param {Uint8Array | undefined} body @param {number} maxBytes @param {number} deadlineMs
+ * Resolves with the response body, with the HTTP status if it is not 200, with `null` if the body is longer than
+ * `maxBytes`, or with `undefined` on timeout. Redirects are not followed, and are returned as their status.
+ * @param {string} url
+ * @param {Uint8Array | undefined} body
+ * @param {number} maxBytes
+ * @param {number} deadlineMs
  */
 export async function fetchJson(url, body, maxBytes, deadlineMs) {
   const json = "application/json";
@@ -166,12 +169,15 @@ export async function fetchJson(url, body, maxBytes, deadlineMs) {
 }
 
 /**
- * Posts to a URL that a caller has chosen. Resolves with the answer's status, also for a redirect, or with `undefined`
- * when the deadline passed.
+ * Posts a push notification to a caller-supplied URL, without following redirects. Resolves with the HTTP status of the
+ * response, or with `undefined` on timeout.
  *
- * Under our own configuration of workerd, `fetch` reaches private addresses and `ConclavePublicNetwork` does not. Cloudflare
+ * Under our workerd configuration, `fetch` can reach private addresses and `ConclavePublicNetwork` cannot. Cloudflare
  * has no such binding, and its `fetch` reaches only public addresses.
- * @param {{ ConclavePublicNetwork?: Fetcher }} env @param {string} url @param {[string, string][]} headers @param {Uint8Array} body
+ * @param {{ ConclavePublicNetwork?: Fetcher }} env
+ * @param {string} url
+ * @param {[string, string][]} headers
+ * @param {Uint8Array} body
  * @param {boolean} isLocal Whether the operator has listed the URL's origin as local.
  * @param {number} deadlineMs
  */
@@ -184,7 +190,7 @@ export async function postPush(env, url, headers, body, isLocal, deadlineMs) {
     const answer = network ? network.fetch(url, request) : fetch(url, request);
     return (await within(deadlineMs, answer))?.status;
   } finally {
-    // The answer's body is never read.
+    // Abort the request, because the response body is never read.
     controller.abort();
   }
 }

@@ -1,7 +1,11 @@
 // @ts-check
-// Verifies token signatures with WebCrypto, which the crate `worker` does not wrap. This keeps RSA and P-384 out of the module.
+// Verifies token signatures with WebCrypto, which the `worker` crate does not wrap. This keeps RSA and P-384 code out
+// of the WebAssembly module.
 
-/** @type {Record<string, SubtleCryptoImportKeyAlgorithm>} WebCrypto's parameters for the algorithms of crates/credentials. */
+/**
+ * @type {Record<string, SubtleCryptoImportKeyAlgorithm>} WebCrypto's parameters for the algorithms of
+ *   crates/credentials.
+ */
 const PARAMETERS = {
   RS256: { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" },
   RS384: { name: "RSASSA-PKCS1-v1_5", hash: "SHA-384" },
@@ -33,7 +37,8 @@ export async function verifySignature(algorithm, key, signed, signature) {
     }
     return await crypto.subtle.verify(PARAMETERS[algorithm], usable, signature, signed);
   } catch {
-    // Expected: WebCrypto finds the key or the signature malformed. Any caller could repeat that, so it is not logged.
+    // Expected: WebCrypto rejects the key or the signature as malformed. Any caller could trigger this repeatedly, so
+    // it is not logged.
     return false;
   }
 }

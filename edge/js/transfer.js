@@ -1,5 +1,6 @@
 // @ts-check
-// Reads and sends the bodies of unary calls, and reads uploaded files. All have a deadline, because they hold a lease on memory.
+// Reads and sends the bodies of unary calls, and reads uploaded files. Every transfer has a deadline, because it holds
+// a memory lease.
 
 import { waitUntil } from "cloudflare:workers";
 import { concatenate, within } from "./platform.js";
@@ -7,27 +8,42 @@ import { concatenate, within } from "./platform.js";
 /** How long a client may take to send `STEP_BYTES` of a request, or to read a response. */
 const TRANSFER_MS = 60_000;
 const STEP_BYTES = 1 << 20;
-/** The runtime asks for the first piece of a response at once, unless the client has already gone. */
+/**
+ * How long to wait for the runtime to pull the first chunk of a response. It does so immediately unless the client has
+ * already disconnected.
+ */
 const FIRST_PIECE_MS = 5_000;
-/** How long the body of a refused request is discarded. */
+/** The maximum time spent reading and discarding the body of a rejected request. */
 const DISCARD_MS = 10_000;
-/** How long a client may take to send a head frame. It is not admitted before that. */
+/**
+ * How long a client may take to send a head frame (the call's headers, sent in the body). The client cannot be admitted
+ * until the frame arrives.
+ */
 const HEAD_MS = 10_000;
-/** The runtime gets a response in pieces of this size, so it asks for more only as fast as the client reads. */
+/**
+ * The size of the chunks in which a response is passed to the runtime, so that the runtime pulls only as fast as the
+ * client reads.
+ */
 const PIECE_BYTES = 128 * 1024;
-/** A body of this length is read in one call, which is cheaper than a reader. Its call's lease covers it from the start. */
+/**
+ * The maximum length of a body that is read in a single call, which is cheaper than using a reader. An RPC's initial
+ * memory lease already covers this much.
+ */
 const SHORT_BYTES = 4096;
 const FRAME_HEADER_BYTES = 5;
 
-/** The body of a request. */
+/** Reads the body of a request, subject to deadlines. */
 export class Upload {
   #request;
-  /** `null` if no byte is left for a reader. @type {ReadableStreamDefaultReader<Uint8Array> | null | undefined} */
+  /**
+   * The body's reader: `undefined` until the first read, and `null` if there is no body or it was read in one call.
+   * @type {ReadableStreamDefaultReader<Uint8Array> | null | undefined}
+   */
   #reader;
   /** @type {Uint8Array[]} */
   #pieces = [];
   #bytes = 0;
-  /** When `#bytes` must have reached `untilBytes`. */
+  /** The current progress target: `#bytes` must reach `untilBytes` by `deadlineMs`. */
   #step = { untilBytes: 0, deadlineMs: 0 };
 
   constructor(/** @type {Request} */ request) {
@@ -37,7 +53,7 @@ export class Upload {
     this.length = length === null ? undefined : Number(length);
   }
 
-  /** Reads until the body ends or `bytes` have arrived in all. */
+  /** Reads until the body ends or a total of `bytes` bytes have arrived, and returns the buffered bytes. */
   async #readTo(/** @type {number} */ bytes, keep = true) {
     if (this.#reader === undefined) this.#reader = this.#request.body?.getReader() ?? null;
     while (this.#bytes < bytes) {
@@ -49,7 +65,7 @@ export class Upload {
     return concatenate(this.#pieces);
   }
 
-  /** As `#readTo`, but takes an unread body whole if it declares at most `wholeBytesMax`. */
+  /** Like `#readTo`, but reads an untouched body in one call if its declared length is at most `wholeBytesMax`. */
   async #readWholeOrTo(/** @type {number} */ wholeBytesMax, /** @type {number} */ bytes) {
     if (this.#reader !== undefined || !((this.length ?? Infinity) <= wholeBytesMax)) return this.#readTo(bytes);
     this.#reader = null;
@@ -59,7 +75,10 @@ export class Upload {
     return whole;
   }
 
-  /** The length of a binary body's first frame, from its header. 0 if the body is shorter, `undefined` after the deadline. */
+  /**
+   * Resolves with the length of a binary body's first frame, including its header. Resolves with 0 if the body is
+   * shorter than a frame header, or with `undefined` on timeout.
+   */
   async frameLength() {
     const start = await within(TRANSFER_MS, this.#readTo(FRAME_HEADER_BYTES));
     if (!start) return undefined;
@@ -67,7 +86,7 @@ export class Upload {
     return FRAME_HEADER_BYTES + new DataView(start.buffer, start.byteOffset).getUint32(1);
   }
 
-  /** A binary body's first frame, cut at `bytesMax`. `undefined` after the deadline. */
+  /** Resolves with a binary body's first frame, truncated to `bytesMax`, or with `undefined` on timeout. */
   firstFrame(/** @type {number} */ bytesMax) {
     const read = async () => {
       const length = Math.min((await this.frameLength()) ?? 0, bytesMax);
@@ -76,19 +95,25 @@ export class Upload {
     return within(HEAD_MS, read());
   }
 
-  /** Removes the first `bytes`, which have been read. The other methods then see only the rest of the body. */
+  /**
+   * Removes the first `bytes` bytes, which must already have been read. The other methods then see only the rest of the
+   * body.
+   */
   dropFirst(/** @type {number} */ bytes) {
     this.#pieces = [concatenate(this.#pieces).subarray(bytes)].filter((rest) => rest.length > 0);
     this.#bytes -= bytes;
     if (this.length !== undefined) this.length -= bytes;
   }
 
-  /** The whole body, or at least its first `bytes`. `undefined` after the deadline. */
+  /** Resolves with the whole body, or at least its first `bytes` bytes, or with `undefined` on timeout. */
   read(/** @type {number} */ bytes) {
     return within(TRANSFER_MS, this.#readWholeOrTo(bytes, bytes));
   }
 
-  /** Removes and returns the next 1 to `bytesMax` bytes, or none at the end of the body. `undefined` after the deadline. */
+  /**
+   * Consumes and returns the next 1 to `bytesMax` bytes. Resolves with an empty array at the end of the body, or with
+   * `undefined` on timeout.
+   */
   async next(/** @type {number} */ bytesMax) {
     if (this.#pieces.length === 0) {
       if (this.#bytes >= this.#step.untilBytes)
@@ -101,19 +126,22 @@ export class Upload {
     return piece.subarray(0, bytesMax);
   }
 
-  /** Skips the rest of the body without keeping it, unless the body is longer than `bytes`. */
+  /** Reads and discards the rest of the body, giving up if the body is longer than `bytes`. */
   async discard(/** @type {number} */ bytes) {
     this.#pieces = [];
     if ((this.length ?? 0) > bytes) return;
-    // Expected: the upload breaks off. The client gets the same refusal.
+    // Expected: the upload is aborted. The client receives the same rejection either way.
     await within(DISCARD_MS, this.#readTo(bytes + 1, false)).catch(() => {});
   }
 }
 
 /**
- * A successful response that frees `memory` when it is sent, when its client has gone, or at the deadline. If the client
- * stalls and another call needs the memory, `memory` empties `parts`, and the response breaks off.
- * @param {Headers} headers @param {Uint8Array[]} parts @param {{ tookPiece(): void, free(): void }} memory
+ * Creates a successful response that frees `memory` once it has been sent, the client has disconnected or the deadline
+ * has passed. If the client stalls and another call needs the memory, `memory` empties `parts` and the response is
+ * aborted.
+ * @param {Headers} headers
+ * @param {Uint8Array[]} parts
+ * @param {{ tookPiece(): void, free(): void }} memory
  */
 export function largeResponse(headers, parts, memory) {
   /** @type {ReturnType<typeof setTimeout>} */
@@ -122,7 +150,7 @@ export function largeResponse(headers, parts, memory) {
   let isRead = false;
   let unsentBytes = parts.reduce((sum, part) => sum + part.length, 0);
   let onReleased = () => {};
-  // Otherwise the runtime drops the timer together with a client that has gone.
+  // Without `waitUntil`, the runtime would drop the deadline timer when the client disconnects.
   waitUntil(new Promise((resolve) => (onReleased = () => resolve(undefined))));
   const release = () => {
     if (isReleased) return;
@@ -133,7 +161,7 @@ export function largeResponse(headers, parts, memory) {
     try {
       memory.free();
     } catch {
-      // Expected: the WebAssembly instance is lost, and its count of memory with it.
+      // Expected: the WebAssembly instance is lost, along with its memory accounting.
     }
   };
   const giveUp = (/** @type {ReadableStreamDefaultController} */ controller) => {
@@ -157,7 +185,7 @@ export function largeResponse(headers, parts, memory) {
           return controller.close();
         }
         if (part.length > PIECE_BYTES) parts.unshift(part.subarray(PIECE_BYTES));
-        // A copy, because a view that waits for the network would keep the whole part in memory.
+        // Copy the bytes, because a view that is waiting to be sent would keep the whole part in memory.
         const piece = part.slice(0, PIECE_BYTES);
         unsentBytes -= piece.length;
         controller.enqueue(piece);

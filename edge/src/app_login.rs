@@ -1,4 +1,4 @@
-//! Asks the app that has mounted the backend who a caller is (docs/decisions/0065-users-in-the-registry.md).
+//! Asks the app that hosts the backend to identify a caller (docs/decisions/0065-users-in-the-registry.md).
 
 use conclave_grpc_web::Status;
 use conclave_limits::Login;
@@ -9,10 +9,11 @@ use worker::console_error;
 
 use crate::{bindings::describe, time};
 
-/// How long the app may take to answer.
+/// The timeout for the app's `authenticate` callback.
 const DEADLINE_MS: u32 = 5_000;
 
-/// The app's `authenticate`, bound to one HTTP request. `edge/js/index.d.ts` has its type.
+/// The host app's `authenticate` callback, bound to one HTTP request. Its type is declared in
+/// `edge/js/index.d.ts`.
 #[derive(Clone)]
 pub(crate) struct AppLogin(Function);
 
@@ -21,10 +22,11 @@ impl AppLogin {
         Self(ask)
     }
 
-    /// Asks about one call, whose credential is `authorization`.
+    /// Asks the app to identify the caller of one call, whose credential is `authorization`.
     ///
     /// # Errors
-    /// UNAVAILABLE if the app throws or takes too long, and INTERNAL if its answer is malformed. Only the log has the reason.
+    /// UNAVAILABLE if the app throws or times out, and INTERNAL if its result is malformed. The reason is
+    /// logged but not returned.
     pub(crate) async fn ask(&self, authorization: Option<String>) -> Result<Login, Status> {
         let answer = async {
             let returned = self.0.call1(&JsValue::UNDEFINED, &authorization.into())?;

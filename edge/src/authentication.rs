@@ -1,5 +1,5 @@
-//! Checks the credential of a request. The crate `credentials` has the rules; this module fetches key sets and verifies
-//! signatures for it.
+//! Checks the credential of a request. The `credentials` crate implements the rules; this module fetches key
+//! sets and verifies signatures for it.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -29,24 +29,26 @@ use crate::{
 const LOOK_AGAIN_MS: u32 = 25;
 /// How long a request waits for the first key set: three fetch attempts and the pauses between them.
 const WAIT_FOR_KEYS_MS: u32 = 3 * FETCH_DEADLINE_MS + 2_000;
-/// How long a health check waits for keys. Monitors time out soon, and NOT_SERVING is more useful than no answer.
+/// How long a health check waits for signing keys. Monitors have short timeouts, and NOT_SERVING is more
+/// useful than no response.
 const HEALTH_WAITS_FOR_KEYS_MS: u32 = 4_000;
 
-/// How long a token waits for keys once the process has a key set, in milliseconds. Anybody can cause this wait by naming
-/// an unknown key, so it allows for one fetch only.
+/// How long a request waits for a key set refresh once the process has a key set, in milliseconds. Anyone can
+/// trigger this wait with a token that has an unknown key id, so it allows time for only one fetch.
 const WAIT_FOR_REFRESH_MS: u32 = FETCH_DEADLINE_MS + 2_000;
 
 /// Why authentication failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Refusal {
-    /// Its credential is refused.
+    /// The request's credential was rejected.
     Rejected(Rejection),
-    /// Its credential cannot be checked, because the key set could not be fetched. The caller may retry.
+    /// The request's credential cannot be checked, because the key set could not be fetched. The caller may
+    /// retry.
     NoKeys,
 }
 
 impl Refusal {
-    /// The status for a gRPC caller.
+    /// Returns the gRPC status to report to the caller.
     pub(crate) fn status(self) -> Status {
         match self {
             Self::Rejected(rejection) if rejection.is_permission() => {
@@ -58,8 +60,8 @@ impl Refusal {
     }
 }
 
-/// Returns a request's credential in the form of an `authorization` header. On a WebSocket, where a page cannot set
-/// headers, the credential may come as a subprotocol.
+/// Returns a request's credential in the form of an `authorization` header. Browsers cannot set headers on a
+/// WebSocket, so there the credential may be sent as a subprotocol.
 pub(crate) fn credential_of(head: &Head) -> Option<String> {
     head.header("authorization").or_else(|| {
         head.header("upgrade")?;
@@ -95,7 +97,8 @@ pub(crate) async fn authenticate(
         .map_err(Refusal::Rejected)
 }
 
-/// Whether there are keys, or none are needed.
+/// Returns whether token signing keys are available or none are needed. Waits briefly if they are still being
+/// fetched.
 pub(crate) async fn is_ready(credentials: &Credentials, platform: &impl Platform) -> bool {
     credentials.signing_keys == SigningKeys::None
         || keys(credentials, None, platform, HEALTH_WAITS_FOR_KEYS_MS)
@@ -103,8 +106,8 @@ pub(crate) async fn is_ready(credentials: &Credentials, platform: &impl Platform
             .is_some()
 }
 
-/// Returns the signing keys to publish. For a fetched key set, these are the first keys that this process got
-/// (CONF-068). Returns `None` if it has none and cannot fetch them.
+/// Returns the signing keys to publish. For a fetched key set, these are the first keys that this process
+/// fetched (CONF-068). Returns `None` if the process has no keys and cannot fetch them.
 pub(crate) async fn published_keys(
     credentials: &Credentials,
     platform: &impl Platform,
@@ -123,7 +126,7 @@ pub(crate) async fn published_keys(
     }
 }
 
-/// How many signing keys this process has.
+/// Returns the number of token signing keys that this process has.
 pub(crate) fn key_count(credentials: &Credentials) -> usize {
     match &credentials.signing_keys {
         SigningKeys::None => 0,
@@ -145,7 +148,7 @@ async fn is_signed(check: SignatureCheck<'_>) -> bool {
 }
 
 thread_local! {
-    /// The keys of this process, if they are fetched.
+    /// This process's cache of signing keys, if they are fetched from a URL.
     static SOURCE: RefCell<Option<KeySource>> = const { RefCell::new(None) };
 }
 
@@ -153,8 +156,8 @@ fn with_source<T>(timing: Timing, ask: impl FnOnce(&mut KeySource) -> T) -> T {
     SOURCE.with_borrow_mut(|source| ask(source.get_or_insert_with(|| KeySource::new(timing))))
 }
 
-/// Returns the signing keys, waiting for a new set if the cached set lacks `kid`. Returns `None` if there are no keys,
-/// or after `wait_ms`; a running fetch then continues.
+/// Returns the signing keys, waiting for a new set if the cached set does not contain `kid`. Returns `None`
+/// if there are no keys or `wait_ms` elapses, in which case any fetch in flight continues.
 async fn keys(
     credentials: &Credentials,
     kid: Option<&str>,

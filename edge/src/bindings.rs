@@ -1,9 +1,9 @@
-//! The JavaScript functions that are imported by hand. Everything else goes through the crate `worker`.
+//! Hand-written JavaScript imports. Everything else goes through the `worker` crate.
 //!
-//! `worker` has no random numbers or signature checks, and cannot know our RPC method.
-//! It passes a socket's attachment through serde.
-//! The functions of `edge/js` replace its body streams and WebSocket events; the header of each file says why. Speed and
-//! size are not the reason (docs/decisions/0001-worker-build.md).
+//! `worker` offers no random numbers or signature verification, does not know our RPC method, and passes a
+//! socket's attachment through serde. The functions in `edge/js` replace its body streams and WebSocket
+//! events, for reasons given in each file's header. Speed and size are not among them
+//! (docs/decisions/0001-worker-build.md).
 
 use js_sys::{Array, Promise, Uint8Array};
 use wasm_bindgen::prelude::*;
@@ -37,7 +37,7 @@ extern "C" {
     #[wasm_bindgen(method, catch, js_name = deserializeAttachment)]
     pub(crate) fn attachment(this: &AcceptedSocket) -> Result<Option<Vec<u8>>, JsValue>;
 
-    /// A stub of the class in `edge/js/object.js`.
+    /// A stub for a Durable Object of the class defined in `edge/js/object.js`.
     pub(crate) type ObjectStub;
 
     #[wasm_bindgen(method, getter)]
@@ -209,7 +209,7 @@ extern "C" {
     pub(crate) fn ended(this: &Upstream) -> bool;
 }
 
-/// The message of an error, without the name of its JavaScript class.
+/// Returns an error's message, without the name of its JavaScript class.
 pub(crate) fn describe(error: impl Into<worker::Error>) -> String {
     match error.into() {
         worker::Error::UnknownJsError { message, .. } => message,
@@ -217,7 +217,7 @@ pub(crate) fn describe(error: impl Into<worker::Error>) -> String {
     }
 }
 
-/// The value of a request header. `name` must be a valid header name.
+/// Returns the value of a request header. `name` must be a valid header name.
 pub(crate) fn header(request: &worker::Request, name: &str) -> Option<String> {
     request.headers().get(name).ok().flatten()
 }

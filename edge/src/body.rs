@@ -20,7 +20,8 @@ use crate::{platform::WorkerPlatform, recording::Recording};
 /// The source of a streaming response's chunks.
 #[wasm_bindgen]
 pub struct BodySource {
-    /// `None` while a chunk is awaited, and after the end. Dropping it closes the message streams and logs the request.
+    /// The stream session and its request recording, or `None` while a chunk is being awaited and after the
+    /// stream ends. Dropping it closes the message streams and logs the request.
     session: RefCell<Option<(StreamSession<WorkerPlatform>, Recording)>>,
     encoding: Encoding,
     max_response_bytes: usize,
@@ -51,7 +52,7 @@ impl BodySource {
         }
     }
 
-    /// For a WebSocket: every chunk is one frame.
+    /// Configures the source to yield exactly one frame per chunk, for use on a WebSocket.
     pub(crate) fn frame_by_frame(self) -> Self {
         Self { joins: false, ..self }
     }
@@ -95,8 +96,8 @@ impl BodySource {
 impl BodySource {
     /// Returns the next chunk, or `undefined` after the last. Calls must not overlap.
     ///
-    /// Offers each chunk to `try_send` first, and goes on to the next if that returns true. This saves a task and a promise
-    /// for each chunk.
+    /// Offers each chunk to `try_send` first, and continues with the next chunk if that returns true. This
+    /// saves a task and a promise per chunk.
     pub async fn next(&self, try_send: Option<Function>) -> Option<Uint8Array> {
         loop {
             let chunk = self.take_chunk().await?;
@@ -109,20 +110,21 @@ impl BodySource {
         }
     }
 
-    /// Whether the next chunk is the last and is ready now.
+    /// Returns whether the next chunk is the last one and is available immediately.
     #[wasm_bindgen(js_name = isSpent)]
     pub fn is_spent(&self) -> bool {
         let running = self.session.borrow();
         running.as_ref().is_some_and(|(session, _)| session.is_spent())
     }
 
-    /// Whether the chunks have ended in the middle of a frame, because its rest was evicted.
+    /// Returns whether the stream ended in the middle of a frame, because the rest of the frame was evicted
+    /// from memory.
     #[wasm_bindgen(js_name = isCut)]
     pub fn is_cut(&self) -> bool {
         self.is_cut.get()
     }
 
-    /// Returns the number of the status in the last chunk.
+    /// Returns the numeric gRPC status code carried by the last chunk.
     pub fn status(&self) -> u32 {
         self.status.get().number().into()
     }

@@ -10,15 +10,15 @@ const BINDING: &str = "ConclaveArchive";
 /// How long one request to the bucket may take, in milliseconds.
 const DEADLINE_MS: u32 = 10_000;
 
-/// The keys that begin with a shard's object id. Deployments that share a bucket have different ids, even if one was
-/// restored from the other's backup.
+/// A shard's folder in the archive bucket: the keys prefixed with its object id. Deployments that share a
+/// bucket have different object ids, even if one was restored from the other's backup.
 pub(crate) struct Folder {
     bucket: worker::Bucket,
     prefix: String,
 }
 
 impl Folder {
-    /// `None` if no bucket is bound.
+    /// Returns the folder for `object_id`, or `None` if no bucket is bound.
     pub(crate) fn of(env: &Env, object_id: &str) -> Option<Self> {
         Some(Self {
             bucket: environment::binding(env, BINDING)?,
@@ -61,7 +61,7 @@ impl Bucket for Folder {
         let request = || self.bucket.list().prefix(&self.prefix).limit(limit);
         in_time(async {
             let mut listed = request().start_after(self.key(after)).execute().await?;
-            // R2 may return a page without keys although more follow.
+            // R2 may return an empty page even though more keys follow.
             while listed.objects().is_empty()
                 && let Some(cursor) = listed.cursor().filter(|_| listed.truncated())
             {

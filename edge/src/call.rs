@@ -1,4 +1,5 @@
-//! Runs one RPC: checks its credential and headers, reads its body, and calls the backend. Start with [`Call::answer`].
+//! Runs one RPC: checks its credential and headers, reads its body, and calls the backend. Start with
+//! [`Call::answer`].
 
 use std::{rc::Rc, time::Duration};
 
@@ -30,15 +31,16 @@ use crate::{
     upload::RequestBody,
 };
 
-/// A request that is answered as an RPC, even if its path is unknown.
+/// A request that is handled as an RPC, even if its path is unknown.
 pub(crate) struct Call {
     pub(crate) head: Head,
     pub(crate) path: String,
     pub(crate) platform: WorkerPlatform,
     pub(crate) recording: Recording,
-    /// Known only by its address until [`Call::admit`] has checked the credential.
+    /// The caller, which is identified only by its IP address until [`Call::admit`] has checked the
+    /// credential.
     pub(crate) caller: Caller,
-    /// The connections of the stream on whose WebSocket the call came.
+    /// The shard connections of the stream on whose WebSocket this call arrived, if any.
     pub(crate) links: Option<ShardLinks<WorkerPlatform>>,
     kind: Option<RpcKind>,
 }
@@ -57,7 +59,7 @@ impl Call {
         }
     }
 
-    /// Runs a call that is an HTTP request, or refuses it.
+    /// Runs or rejects a call that arrived as an HTTP request, and returns the response.
     pub(crate) async fn answer(mut self, body: RequestBody) -> Response {
         if self.is_bidirectional() && self.head.asks_for_socket() {
             return self.answer_on_socket().await;
@@ -77,7 +79,7 @@ impl Call {
         }
     }
 
-    /// Runs a call that has one response, or refuses it. Calls over HTTP and on a WebSocket both come here.
+    /// Runs or rejects a unary call, whether it arrived over HTTP or on a WebSocket.
     pub(crate) async fn answer_unary(mut self, body: RequestBody) -> WholeResponse {
         match self.accept(&body).await {
             Ok((accepted, settings)) => self
@@ -88,7 +90,8 @@ impl Call {
         }
     }
 
-    /// Admits the caller and checks the head. A refused caller is reported before any other fault (AUTH-001, RATE-014).
+    /// Admits the caller and validates the call's method and headers. A rejection of the caller takes
+    /// precedence over any other error (AUTH-001, RATE-014).
     async fn accept(&mut self, body: &RequestBody) -> Result<(Accepted, Rc<Settings>), WholeResponse> {
         let settings = environment::settings(&self.platform.env);
         let refusal = match &settings {
@@ -109,7 +112,8 @@ impl Call {
         Err(self.respond_error(encoding, None, &status))
     }
 
-    /// Refuses a client that does not speak gRPC-Web: for its `refusal` as a caller, or else with `head_status`.
+    /// Builds the plain HTTP error for a client that does not speak gRPC-Web. Reports `refusal` if the caller
+    /// was not admitted, and otherwise `head_status`, or 404 if the path is not an RPC path.
     fn refuse_http(&self, refusal: Option<Status>, head_status: u16) -> WholeResponse {
         match refusal {
             Some(refusal) => {
@@ -152,7 +156,7 @@ impl Call {
             && configuration.files.base_url.is_none()
             && [GetConfiguration::PATH, CreateUpload::PATH].contains(&self.path.as_str())
         {
-            // A Worker learns its address only from requests.
+            // A Worker can learn its own URL only from incoming requests.
             Rc::make_mut(&mut configuration).files.base_url = BaseUrl::of_request(&self.head.url());
         }
         let mut backend = self.platform.backend(&configuration);
@@ -191,7 +195,7 @@ impl Call {
         bindings::stream_response(headers, source)
     }
 
-    /// The headers that the backend reads.
+    /// Builds the backend's context for this call: its deadline, expected Router instance and caller.
     pub(crate) fn context(&self, timeout: Option<Duration>) -> CallContext {
         CallContext {
             deadline_ms: timeout.map(|timeout| u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX)),
@@ -201,7 +205,7 @@ impl Call {
     }
 }
 
-/// The HTTP status for a refused caller that does not speak gRPC-Web.
+/// Returns the HTTP status for a rejected caller that does not speak gRPC-Web.
 fn http_status(refusal: &Status) -> u16 {
     match refusal.code {
         Code::Unauthenticated => 401,
@@ -229,12 +233,12 @@ pub(crate) fn bytes_limit(limit: u64) -> usize {
     usize::try_from(limit).unwrap_or(usize::MAX)
 }
 
-/// The result of `work`, or DEADLINE_EXCEEDED if the call's deadline passes first.
+/// Returns the result of `work`, or DEADLINE_EXCEEDED if the call's deadline passes first.
 pub(crate) async fn within<T>(context: &CallContext, work: impl Future<Output = T>) -> Result<T, Status> {
     let exceeded = |ms| Status::deadline_exceeded(format!("the call took longer than {ms} ms"));
     match context.deadline_ms {
         None => Ok(work.await),
-        // `timeout` would start the work before it looks at the timer.
+        // Fail immediately, because `timeout` would start the work before checking the timer.
         Some(0) => Err(exceeded(0)),
         Some(ms) => time::timeout(ms, work).await.ok_or_else(|| exceeded(ms)),
     }

@@ -1,7 +1,7 @@
 //! Serves a Subscribe WebSocket that also carries unary calls (docs/decisions/0012-streams-on-the-wire.md).
 //!
-//! Start at [`accept`]. The client's first message is a head frame with its credential and proof. So a new agent can
-//! connect while it is still registering.
+//! Start at [`accept`]. The client sends its credential and agent proof in its first message, a head frame,
+//! so a new agent can connect while it is still registering.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -35,12 +35,15 @@ use crate::{
     upload::RequestBody,
 };
 
-/// The RPCs on the path of a post. Both are safe to repeat, and have short responses.
+/// The unary RPCs allowed on the WebSocket, which are those on a post's critical path. Both are safe to retry
+/// and have short responses.
 const CARRIED: [&str; 2] = [Publish::PATH, Lookup::PATH];
-/// How much a client may send before it is admitted: its head frame, and as much again for its first update.
+/// The maximum number of bytes that a client may send before it is admitted: its head frame, and as much
+/// again for its first subscription update.
 const EARLY_BYTES_MAX: usize = 2 * HEAD_BYTES_MAX;
 
-/// Accepts a WebSocket that offers [`SUBPROTOCOL`]. With `None`, the request is answered as if it had not offered it.
+/// Accepts a Subscribe WebSocket that offers [`SUBPROTOCOL`]. If this returns `None`, the request is handled
+/// as if it had not offered the subprotocol.
 pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> Option<Response> {
     if path != Subscribe::PATH || !upgrade.asks_for_socket() {
         return None;
@@ -50,10 +53,10 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
         .split(',')
         .find(|offered| offered.trim() == SUBPROTOCOL)?;
     let settings = environment::settings(&platform.env).ok()?;
-    // A foreign page must not hold the memory of its visitor's address.
+    // A page from a disallowed origin must not consume the memory allowance of its visitor's IP address.
     caller::check_arrival(upgrade, &settings).ok()?;
-    // A handshake's headers never change, but a cookie is renewed, or replaced by another user's. A call must show the
-    // login of its own moment, so such calls use HTTP.
+    // A handshake's headers never change, but a cookie can be renewed or replaced by another user's. Each
+    // call must present the current login, so if the headers may carry a login, calls must use HTTP.
     let calls_max = if upgrade.may_carry_login() {
         0
     } else {
@@ -77,7 +80,7 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
     Some(response)
 }
 
-/// Admits the caller that the first message names, and starts its stream.
+/// Admits the caller identified by the socket's first message, and starts its stream.
 async fn open_stream(socket: &CallSocket, mut calls: SocketCalls) -> Result<(), Status> {
     let first = calls
         .upgrade
@@ -119,15 +122,15 @@ pub struct SocketCalls {
     platform: WorkerPlatform,
     /// The caller of the socket's stream, once it is admitted.
     caller: Caller,
-    /// The connections of the socket's stream, once it is open.
+    /// The shard connections of the socket's stream, once it is open.
     links: Option<ShardLinks<WorkerPlatform>>,
     budget: Rc<RefCell<CallBudget>>,
 }
 
 #[wasm_bindgen]
 impl SocketCalls {
-    /// Starts a call, and resolves with the message that answers it. `is_congested` means that earlier messages are
-    /// still unsent. Throws a text if the client has broken the socket's rules.
+    /// Starts a unary call, and resolves with its response message. `is_congested` indicates that earlier
+    /// messages are still unsent. Throws a string if the client has violated the socket's protocol.
     pub fn answer(&self, bytes: &Uint8Array, is_congested: bool) -> Result<Promise, String> {
         let budget = Rc::clone(&self.budget);
         budget
@@ -164,7 +167,8 @@ impl SocketCalls {
 }
 
 impl SocketCalls {
-    /// Each call counts as the longest. That limits how many calls a caller runs at once, over all its sockets.
+    /// Acquires memory for one call, always at the maximum call size. This limits how many calls a caller can
+    /// run concurrently across all its sockets.
     fn acquire_memory(&self) -> Option<Lease> {
         let settings = environment::settings(&self.platform.env).ok()?;
         let backend = self.platform.backend(&settings.backend);
@@ -179,7 +183,8 @@ impl SocketCalls {
     }
 }
 
-/// A head frame and a body. The frame also tells the client when to stop calling.
+/// Encodes a socket message from a head frame with `fields`, followed by `body`. Once `budget` is spent, the
+/// frame also tells the client to stop making calls on this socket.
 fn message(mut fields: Trailers, budget: &CallBudget, body: &[u8]) -> Uint8Array {
     if budget.is_spent() {
         fields.push("calls", "stop");

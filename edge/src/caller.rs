@@ -1,4 +1,4 @@
-//! Finds out who sent a request, and whether it is served. Start at [`Call::admit`].
+//! Identifies who sent a request, and decides whether to admit it. Start at [`Call::admit`].
 
 use std::{
     cell::Cell,
@@ -22,22 +22,26 @@ use crate::{
 
 /// The name of Cloudflare's optional rate limiting binding.
 const LOCATION_LIMITER: &str = "ConclaveRateLimiter";
-/// That binding reports no delay. This is its shortest period.
+/// The retry delay reported when Cloudflare's rate limiter rejects a call. The limiter reports no delay
+/// itself, so this is its shortest period.
 const LOCATION_DELAY_MS: u64 = 10_000;
 
 thread_local! {
-    /// That binding's failure is logged once per isolate, so callers cannot fill the log.
+    /// Whether a failure of Cloudflare's rate limiter has been logged. It is logged once per isolate, so that
+    /// callers cannot flood the log.
     static WARNED_OF_LIMITER: Cell<bool> = const { Cell::new(false) };
 }
 
 impl Call {
-    /// Checks the request's origin, login or credential, agent and rate limit, in that order, and sets `self.caller`.
+    /// Checks the request's origin, login or credential, agent and rate limit, in that order, and sets
+    /// `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
         check_arrival(&self.head, settings)?;
         if public_path::is_public(&self.path) {
             return Ok(());
         }
-        // An unknown path is not charged, so a proof is not verified there and must not count.
+        // A call to an unknown path is not charged and its agent proof is never verified, so the proof must
+        // be ignored.
         let proof =
             proof_of(&self.head).filter(|_| self.is_served() && !public_path::is_for_joining(&self.path));
         self.caller = self.find_caller(settings, proof.is_some()).await?;
@@ -58,7 +62,8 @@ impl Call {
         check_location_limit(&self.platform, &self.caller, settings).await
     }
 
-    /// Counts a refusal at a limit, and returns its `retry-after` header. The gateway slows callers that get many.
+    /// If `status` is a rate-limit rejection, counts it and returns the value for the `retry-after` header.
+    /// The gateway throttles callers that receive many such rejections.
     pub(crate) fn note_limit(&self, status: &Status) -> Option<String> {
         let delay_ms = retry_delay_ms(status)?;
         let settings = environment::settings(&self.platform.env).ok()?;
@@ -68,7 +73,8 @@ impl Call {
         Some(delay_ms.div_ceil(1_000).to_string())
     }
 
-    /// Asks the app first. A caller that it knows gains nothing by a credential, so a user is never the operator.
+    /// Identifies the caller from the host app's login, or failing that from the credential. The credential
+    /// is ignored if the app recognises the caller, so a user is never the operator.
     async fn find_caller(&self, settings: &Settings, has_proof: bool) -> Result<Caller, Status> {
         let of_app = match self.head.app_login() {
             Some(app) => app.ask(authentication::credential_of(&self.head)).await?,
@@ -85,7 +91,8 @@ impl Call {
                     .inspect_err(|_| self.recording.rejected(Rejection::Missing.reason()))?;
                 anonymous(&self.head)
             }
-            // Nobody has a login here, so all callers are alike.
+            // This deployment has no logins or credentials, so all callers are equal and none is treated as a
+            // guest.
             None if settings.credentials.is_none() => at_address(&self.head),
             None => anonymous(&self.head),
         };
@@ -118,7 +125,8 @@ impl Call {
     }
 }
 
-/// Asks Cloudflare's counter, which all isolates of a location share. If the counter fails, the call is served.
+/// Checks the caller against Cloudflare's rate limiter, which all isolates in a location share. Fails open:
+/// the call is served if the limiter itself fails.
 pub(crate) async fn check_location_limit(
     platform: &WorkerPlatform,
     caller: &Caller,
@@ -139,7 +147,7 @@ pub(crate) async fn check_location_limit(
     Ok(())
 }
 
-/// Checks that the deployment serves the machine and the page that sent a request.
+/// Checks that the deployment accepts requests from the client's address and from the page's origin.
 pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Status> {
     let url = head.url();
     let origin = head.header("origin");
@@ -155,7 +163,8 @@ pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Stat
     settings.check_arrival(&arrival)
 }
 
-/// The caller of a request that has no credential, or whose credential is not known yet: a guest.
+/// Returns a guest caller, identified only by IP address, for a request whose credential is absent or not yet
+/// checked.
 pub(crate) fn anonymous(head: &Head) -> Caller {
     at_address(head).into_guest()
 }
@@ -169,12 +178,12 @@ fn proof_of(head: &Head) -> Option<String> {
         .or_else(|| bearer::proof_of_subprotocols(&head.header(SUBPROTOCOL_HEADER)?).map(str::to_owned))
 }
 
-/// Requests without an address count as one caller.
+/// Returns the caller id for an IP address. All requests without an address share one id.
 fn address_id(address: Option<IpAddr>) -> CallerId {
     CallerId::address(address.unwrap_or(Ipv4Addr::UNSPECIFIED.into()))
 }
 
-/// The caller of a request that passed authentication with `credential`.
+/// Returns the caller of a request that passed authentication with `credential`.
 fn identify(address: Option<IpAddr>, credential: Credential) -> Caller {
     let address = address_id(address);
     match credential {

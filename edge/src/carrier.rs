@@ -1,6 +1,6 @@
-//! An HTTP request whose headers are read from the runtime only once.
+//! An HTTP request wrapper that caches headers, so that each is read from the runtime only once.
 //!
-//! Every call on a WebSocket asks for a dozen headers of the handshake, most of which are absent.
+//! Every call on a WebSocket looks up a dozen of the handshake's headers, most of which are absent.
 
 use std::{cell::RefCell, collections::BTreeMap};
 
@@ -8,16 +8,18 @@ use worker::{Request, web_sys};
 
 use crate::bindings;
 
-/// A longer value is read again each time, so that a caller cannot fill the memory with its headers.
+/// The maximum length of a cached header value. Longer values are reread each time, so that a caller cannot
+/// exhaust memory with large headers.
 const KEPT_BYTES_MAX: usize = 256;
 
-/// The key of the URL. No header can have this name.
+/// The cache key for the request's URL. No header can have this name.
 const URL: &str = ":url";
 
-/// The request of one call, or the handshake of a WebSocket that carries many.
+/// The HTTP request that carries one call, or the handshake of a WebSocket that carries many. Caches header
+/// lookups.
 pub(crate) struct Carrier {
     request: Request,
-    /// The names come from our own code, so there are few.
+    /// The cached header values, by name. The names come from our own code, so the map stays small.
     known: RefCell<BTreeMap<String, Option<String>>>,
 }
 
@@ -37,7 +39,7 @@ impl Carrier {
         self.once(URL, &|| Some(self.inner().url())).unwrap_or_default()
     }
 
-    /// The value of a header. `name` must be a valid header name.
+    /// Returns the value of a header. `name` must be a valid header name.
     pub(crate) fn header(&self, name: &str) -> Option<String> {
         self.once(name, &|| bindings::header(&self.request, name))
     }

@@ -1,4 +1,5 @@
-//! Opens a bidirectional stream, in HTTP bodies or on a WebSocket (docs/decisions/0012-streams-on-the-wire.md).
+//! Opens a bidirectional stream, in HTTP bodies or on a WebSocket
+//! (docs/decisions/0012-streams-on-the-wire.md).
 
 use std::{rc::Rc, time::Duration};
 
@@ -21,14 +22,15 @@ use crate::{
     requests::RequestSink,
 };
 
-/// How long a response stays open after its trailer frame while the request is still open, in milliseconds. Short, because
-/// some clients report the status only when the body ends.
+/// How long a response stays open after its trailer frame while the request is still open, in milliseconds.
+/// Short, because some clients report the status only when the body ends.
 const LINGER_MS: u32 = 500;
-/// The same for a peer that sent [`server::ENDS_AT_TRAILERS_HEADER`]. Long enough for a slow reader.
+/// Replaces `LINGER_MS` for a peer that sent [`server::ENDS_AT_TRAILERS_HEADER`]: how long the response stays
+/// open after its trailer frame. Long enough for a slow reader.
 const LINGER_FOR_PROXY_MS: u32 = 60_000;
 
 impl Call {
-    /// Runs the stream in the bodies of the request and the response.
+    /// Runs a bidirectional stream over the HTTP request and response bodies.
     pub(crate) async fn run_duplex(self, accepted: Accepted, configuration: &Rc<Configuration>) -> Response {
         let Accepted { encoding, timeout } = accepted;
         let (session, requests) = match self.open_duplex(encoding, timeout, configuration).await {
@@ -65,7 +67,8 @@ impl Call {
         bindings::stream_socket(headers, source.frame_by_frame(), requests)
     }
 
-    /// Accepts the WebSocket, sends `status` and closes it. A browser hides the reason for a failed handshake from the page.
+    /// Rejects a stream by accepting the WebSocket, sending `status` and closing it, because browsers hide
+    /// the reason for a failed handshake from the page.
     fn refuse_socket(&self, status: &Status) -> Response {
         let trailers = server::error_response(Encoding::Binary, status);
         self.recording.ended(status.code);
@@ -74,10 +77,11 @@ impl Call {
         bindings::refuse_socket(headers, trailers[..].into(), status.code.number().into())
     }
 
-    /// The headers of the handshake. A browser that offered subprotocols requires the server to choose one.
+    /// Builds the response headers for a WebSocket handshake. They select a subprotocol, because a browser
+    /// that offered any requires the server to choose one.
     fn socket_headers(&self, router_instance: Option<&str>, retry_after: Option<&str>) -> Headers {
         let offered = self.head.header(SUBPROTOCOL_HEADER);
-        // Only `call_socket` may choose its subprotocol, which clients offer first.
+        // Skip the subprotocol of `call_socket`, which clients offer first but only that module may select.
         let chosen = offered.and_then(|offered| {
             let others = offered
                 .split(',')

@@ -15,15 +15,16 @@ use worker::{Env, ObjectNamespace, console_error, console_warn};
 use crate::{bindings, time};
 
 thread_local! {
-    /// The variables never change while an isolate lives, and it serves one deployment.
+    /// The cached settings. An isolate serves one deployment, and its variables never change during its
+    /// lifetime.
     static SETTINGS: OnceCell<Result<Rc<Settings>, Status>> = const { OnceCell::new() };
     static WARNED_OF_ADDRESS: Cell<bool> = const { Cell::new(false) };
 }
 
-/// The settings. The first call reads them and logs their errors and warnings.
+/// Returns the deployment's settings. The first call parses them and logs any errors and warnings.
 ///
 /// # Errors
-/// UNAVAILABLE if a variable is invalid. Nothing may be served then.
+/// UNAVAILABLE if a variable is invalid, in which case no request may be served.
 pub(crate) fn settings(env: &Env) -> Result<Rc<Settings>, Status> {
     SETTINGS.with(|cell| cell.get_or_init(|| read_settings(env)).clone())
 }
@@ -44,7 +45,8 @@ fn read_settings(env: &Env) -> Result<Rc<Settings>, Status> {
     Ok(Rc::new(settings))
 }
 
-/// A variable as text. wrangler also passes on numbers and booleans that are written without quotes.
+/// Converts a Worker variable to text. This includes numbers and booleans, which wrangler passes as such if
+/// they are unquoted.
 fn to_value(value: &JsValue) -> Value {
     let text = match (value.as_f64(), value.as_bool()) {
         (None, None) => value.as_string(),
@@ -53,7 +55,8 @@ fn to_value(value: &JsValue) -> Value {
     text.map_or(Value::Other, Value::Text)
 }
 
-/// Logs a warning if the settings are unsafe for this request. Once per isolate, so callers cannot fill the log.
+/// Logs a warning if the settings are unsafe for this request. Logs only once per isolate, so that callers
+/// cannot flood the log.
 pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
     if !WARNED_OF_ADDRESS.get()
         && let Some(warning) = settings.warning_at(arrival)
@@ -63,21 +66,22 @@ pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
     }
 }
 
-/// The binding `name`, if the deployment declares it.
+/// Returns the binding `name`, if the deployment declares it.
 ///
-/// The methods of [`Env`] also check the name of its class, which wrappers such as Sentry's change. Here a binding of the
-/// wrong type fails at its first call, with the runtime's own error.
+/// Unlike the methods of [`Env`], this does not check the binding's class name, which wrappers such as
+/// Sentry's change. A binding of the wrong type instead fails on first use, with the runtime's own error.
 pub(crate) fn binding<T: JsCast>(env: &Env, name: &str) -> Option<T> {
     // Expected: no error, because `env` is an object of plain values.
     let value = Reflect::get(env, &name.into()).ok()?;
     (!value.is_null_or_undefined()).then(|| value.unchecked_into())
 }
 
-/// The namespace of `object`, with the configured placement. Fails if the deployment does not declare its binding.
+/// Returns the Durable Object namespace for `object`, with the configured placement applied. Fails if the
+/// deployment does not declare the binding.
 pub(crate) fn namespace(env: &Env, object: ObjectName) -> Result<ObjectNamespace, CallError> {
     let name = match object {
         ObjectName::Sequencer => "ConclaveSequencer",
-        // These objects use the class of the shards, so they need no binding or migration of their own.
+        // These objects share the shard class, so they need no binding or migration of their own.
         ObjectName::Shard(_) | ObjectName::Archive { .. } => "ConclaveShard",
         ObjectName::Dispatcher | ObjectName::Files | ObjectName::FileVolume(_) => "ConclaveShard",
         ObjectName::Registry => "ConclaveRegistry",

@@ -1,13 +1,14 @@
 //! Test-only requests that inject failures and show their effects.
 //!
-//! `/fail/worker/HOW` fails in the Worker. `/fail/shard/HOW` writes a row in shard 0 and then fails. Other paths under
-//! `/fail/shard/`:
+//! `/fail/worker/HOW` fails in the Worker. `/fail/shard/HOW` writes a row in shard 0 and then fails. Other
+//! paths under `/fail/shard/`:
 //!
-//! - `rows`: the number of such rows stored.
+//! - `rows`: the number of those test rows that were stored.
 //! - `memory`: the size of the isolate's WebAssembly memory, in bytes. It never shrinks.
 //! - `sockets`: the number of open message streams.
 //! - `rows-written`: the rows written since the shard started, including index rows.
-//! - `hold` and `release`: block and unblock every wait for durability. `held` answers once such a wait is blocked.
+//! - `hold` and `release`: block and unblock every wait for durability. `held` responds once such a wait is
+//!   blocked.
 
 use std::cell::Cell;
 
@@ -40,7 +41,8 @@ const PREFIX: &str = "/fail/";
 const METHOD_PREFIX: &str = "fail-";
 const CALL_DEADLINE_MS: u32 = 5_000;
 
-/// Fails in the Worker, or forwards to shard 0. Responds 200 with the shard's answer, 503, or 504 on timeout.
+/// Handles a `/fail/` request by failing in the Worker or forwarding it to shard 0. Responds with 200 and the
+/// shard's result, 503 if the call fails, or 504 on timeout. Returns `None` for any other path.
 pub(crate) async fn in_worker(platform: &WorkerPlatform, path: &str) -> Option<Response> {
     let (place, how) = path.strip_prefix(PREFIX)?.split_once('/')?;
     #[cfg(target_arch = "wasm32")]
@@ -62,7 +64,8 @@ pub(crate) async fn in_worker(platform: &WorkerPlatform, path: &str) -> Option<R
     })
 }
 
-/// Fails in an object, after a write. `None` for a method of another kind.
+/// Handles a `fail-` method in a Durable Object, typically by writing a row and then failing. Returns `None`
+/// for any other method.
 pub(crate) async fn in_object(platform: &DurableObject, method: &str) -> Option<Vec<u8>> {
     let how = method.strip_prefix(METHOD_PREFIX)?;
     let sql = platform.sql();

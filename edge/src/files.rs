@@ -1,4 +1,5 @@
-//! Serves `/files/<digest>` over plain HTTP. It needs no credential (ATCH-027), so the client's address is the caller.
+//! Serves `/files/<digest>` over plain HTTP. No credential is needed (ATCH-027), so callers are identified by
+//! IP address.
 
 use std::cell::RefCell;
 
@@ -24,7 +25,7 @@ use crate::{
     upload::next_piece,
 };
 
-/// The methods that a file's path takes.
+/// The HTTP methods allowed on a file's path.
 pub(crate) const METHODS: &str = "GET, HEAD, PUT, OPTIONS";
 
 /// A request for one file.
@@ -43,7 +44,7 @@ impl FileRequest {
         digest: Digest,
         platform: WorkerPlatform,
     ) -> Response {
-        // The log and the metrics get one of two names, and never the digest.
+        // Logs and metrics use one of two fixed route names, so they never contain the digest.
         let route = match method {
             "PUT" => "/files/Upload",
             "GET" | "HEAD" => "/files/Download",
@@ -68,7 +69,7 @@ impl FileRequest {
         let settings = environment::settings(&self.platform.env)?;
         caller::check_arrival(&self.head, &settings)?;
         let backend = self.platform.backend(&settings.backend);
-        // No RPC has this path, so it costs an ordinary request.
+        // No RPC has an empty path, so this is charged as an ordinary request.
         backend.admit("", &mut self.context.caller.clone(), None).await?;
         caller::check_location_limit(&self.platform, &self.context.caller, &settings).await?;
         Ok(backend)
@@ -158,7 +159,8 @@ impl FileRequest {
     }
 }
 
-/// The source of a download's bytes. It is empty while bytes are awaited, and after the end.
+/// The source of a download's bytes. The inner value is `None` while a read is pending and after the download
+/// ends.
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 pub struct FileSource(RefCell<Option<(Download<WorkerPlatform>, Recording)>>);
@@ -166,7 +168,7 @@ pub struct FileSource(RefCell<Option<(Download<WorkerPlatform>, Recording)>>);
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 impl FileSource {
-    /// Whether the download has lost its memory, and must break off.
+    /// Returns whether the download's memory has been evicted, in which case it must be aborted.
     #[wasm_bindgen(js_name = isEvicted)]
     pub fn is_evicted(&self) -> bool {
         let running = self.0.borrow();

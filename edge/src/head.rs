@@ -1,5 +1,6 @@
-//! The method and headers of a call. They come from an HTTP request, and may be completed by a head frame
-//! (docs/decisions/0012-streams-on-the-wire.md). `Call` reads only a [`Head`], so it treats both kinds alike.
+//! The method and headers of a call. They come from an HTTP request, and may be supplemented by a *head
+//! frame*, which carries headers in a body or WebSocket message (docs/decisions/0012-streams-on-the-wire.md).
+//! `Call` reads only a [`Head`], so it treats both sources alike.
 
 use std::{net::IpAddr, rc::Rc};
 
@@ -28,10 +29,10 @@ use crate::{
 
 pub(crate) const SUBPROTOCOL_HEADER: &str = "sec-websocket-protocol";
 
-/// Everything of a call except its path and its body.
+/// The metadata of a call: everything except its path and body.
 #[derive(Clone)]
 pub(crate) struct Head {
-    /// The call's own request, or the one that carries its frame.
+    /// The call's own HTTP request, or the request that carries its head frame.
     request: Rc<Carrier>,
     address: Option<IpAddr>,
     frame: Option<CallHead>,
@@ -40,7 +41,7 @@ pub(crate) struct Head {
 
 impl Head {
     pub(crate) fn of(request: Request, app_login: Option<AppLogin>) -> Self {
-        // Cloudflare and the gateway overwrite this header.
+        // Cloudflare and the gateway overwrite this header, so clients cannot spoof it.
         let address = bindings::header(&request, "cf-connecting-ip").and_then(|text| text.parse().ok());
         Self {
             request: Rc::new(Carrier::new(request)),
@@ -50,7 +51,8 @@ impl Head {
         }
     }
 
-    /// The head of a call that came inside this request, in `frame`. Such a call is always a binary gRPC-Web POST.
+    /// Returns the head of a call that was tunnelled through this request with its headers in `frame`. Such a
+    /// call is always treated as a binary gRPC-Web POST.
     pub(crate) fn with_frame(&self, frame: CallHead) -> Self {
         Self {
             request: Rc::clone(&self.request),
@@ -60,32 +62,33 @@ impl Head {
         }
     }
 
-    /// The HTTP request that carries the call.
+    /// Returns the HTTP request that carries the call.
     pub(crate) fn request(&self) -> &web_sys::Request {
         self.request.inner()
     }
 
-    /// The URL of that request.
+    /// Returns the URL of the HTTP request that carries the call.
     pub(crate) fn url(&self) -> String {
         self.request.url()
     }
 
-    /// The client's address, if the platform reports it.
+    /// Returns the client's IP address, if the platform reports it.
     pub(crate) fn address(&self) -> Option<IpAddr> {
         self.address
     }
 
-    /// The app's `authenticate`, if the backend runs in an app that has one.
+    /// Returns the host app's `authenticate` callback, if the backend runs in an app that provides one.
     pub(crate) fn app_login(&self) -> Option<&AppLogin> {
         self.app_login.as_ref()
     }
 
-    /// Whether the HTTP request's own headers may say who the caller is. The app's `authenticate` can read any of them.
+    /// Returns whether the HTTP request's own headers may identify the caller. This is always true if the app
+    /// has an `authenticate` callback, which can read any header.
     pub(crate) fn may_carry_login(&self) -> bool {
         self.app_login.is_some() || self.request.header("authorization").is_some()
     }
 
-    /// The value of a header. `name` must be in lower case.
+    /// Returns the value of a header. `name` must be in lower case.
     pub(crate) fn header(&self, name: &str) -> Option<String> {
         let Some(frame) = &self.frame else {
             return self.request.header(name);
@@ -93,9 +96,9 @@ impl Head {
         match name {
             "content-type" => Some(Encoding::Binary.content_type().to_owned()),
             "x-grpc-web" => Some("1".to_owned()),
-            // These describe the WebSocket, not a call on it.
+            // These headers describe the WebSocket itself, not a call on it.
             "upgrade" | SUBPROTOCOL_HEADER => None,
-            // A header that a proxy has set must win.
+            // The request's headers take precedence, so that a frame cannot override a header set by a proxy.
             _ => self.request.header(name).or_else(|| {
                 let found = frame.headers().find(|(framed, _)| *framed == name);
                 found.map(|(_, value)| value.to_owned())
@@ -125,31 +128,33 @@ impl Head {
         .check()
     }
 
-    /// Takes the head frame out of the body of a POST to `path`, if it has one. Returns the call's head and its body.
+    /// Extracts the head frame (headers sent in the body) from a POST to `path`, if there is one. Returns the
+    /// call's head and its remaining body.
     ///
-    /// If the frame is not taken, the head stays as it is. Its content type is then refused, and the client repeats the
-    /// call with HTTP headers.
+    /// If the frame is not accepted, the head is returned unchanged. Its content type is then rejected, and
+    /// the client retries the call with HTTP headers.
     pub(crate) async fn unpack(self, path: &str, platform: &WorkerPlatform) -> (Self, RequestBody) {
         let upload = Upload::new(self.request());
         if self.may_have_frame(path) {
             let taken = self.wait_for_stranger(platform, 2 * HEAD_BYTES_MAX, take_frame(&upload));
             return match taken.await.ok().flatten() {
                 Some(frame) => (self.with_frame(frame), RequestBody::Upload(upload)),
-                // This stranger has had its time. Do not wait for the rest of its body.
+                // This unadmitted client has already had its time, so do not wait for the rest of its body.
                 None => (self, RequestBody::Arrived(Bytes::new())),
             };
         }
         (self, RequestBody::Upload(upload))
     }
 
-    /// Runs `wait`, in which the client can send `bytes` without being admitted. See [`Backend::wait_for_stranger`].
+    /// Runs `wait`, during which a client that has not been admitted can send up to `bytes` bytes. See
+    /// [`Backend::wait_for_stranger`].
     pub(crate) async fn wait_for_stranger<T>(
         &self,
         platform: &WorkerPlatform,
         bytes: usize,
         wait: impl Future<Output = T>,
     ) -> Result<T, Status> {
-        // Without settings nobody is served, so nothing needs protection.
+        // Without valid settings no request is served, so there is nothing to protect.
         let Ok(settings) = environment::settings(&platform.env) else {
             return Ok(wait.await);
         };
@@ -158,9 +163,10 @@ impl Head {
         backend.wait_for_stranger(bytes as u64, wait, &context).await
     }
 
-    /// Skips the rest of a refused `upload`, unless it is longer than `bytes`.
+    /// Reads and discards the rest of a rejected `upload`, unless it is longer than `bytes`.
     pub(crate) async fn skip(&self, upload: &Upload, bytes: usize, platform: &WorkerPlatform) {
-        // Expected: there is no room to wait. The client gets its refusal at once.
+        // Expected: there is no memory to spare for waiting on a slow client, which then receives its
+        // rejection immediately.
         let _ = self.wait_for_stranger(platform, 0, upload.discard(bytes)).await;
     }
 
@@ -171,7 +177,9 @@ impl Head {
             && Backend::<WorkerPlatform>::kind(path).is_some_and(|kind| kind != RpcKind::BidirectionalStream)
     }
 
-    /// Whether the browser may have added a login by itself. Without a preflight, any site could use that to pass a proxy.
+    /// Returns whether the request has a cookie or other credential that the browser may have added
+    /// automatically. A request with a head frame needs no CORS preflight, so any site could use such a
+    /// credential to get past a proxy.
     fn has_browser_login(&self) -> bool {
         self.header("cookie").is_some()
             || self

@@ -1,20 +1,26 @@
-//! The Worker and its Durable Objects. Runs `topiclog` and `registry` on Cloudflare's runtime, through the crate `worker`.
+//! The Worker and its Durable Objects. Runs `topiclog` and `registry` on Cloudflare's runtime, through the
+//! `worker` crate.
 //!
-//! Start with [`router`], where every HTTP request arrives, or with [`object`], where every call to a Durable Object arrives.
+//! Start with [`router`], where every HTTP request arrives, or with [`object`], where every call to a Durable
+//! Object arrives.
 //!
 //! - [`call`] runs one RPC and [`response`] writes its response. [`duplex`] opens bidirectional streams.
-//! - [`head`] has the headers of a call, from its [`carrier`], and [`upload`] reads its body. [`call_socket`] runs calls on a WebSocket.
-//! - [`body`] produces the frames that a stream sends. [`requests`] takes the frames that it receives.
-//! - [`caller`] decides whether a caller is served. [`authentication`] checks its credential, and [`app_login`] asks the app.
-//! - [`recording`] logs and counts requests. [`metrics`] serves the counts.
-//! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`bucket`], [`sql`], [`time`] and [`upstream`].
-//! - [`operator`] serves the operator's commands, and [`files`] the uploads and downloads.
+//! - [`head`] exposes a call's headers, which it reads from the [`carrier`] request, and [`upload`] reads the
+//!   call's body. [`call_socket`] runs calls on a WebSocket.
+//! - [`body`] produces the frames that a stream sends. [`requests`] decodes the frames that it receives.
+//! - [`caller`] decides whether to admit a caller. [`authentication`] checks its credential, and
+//!   [`app_login`] asks the host app to identify it.
+//! - [`recording`] logs and counts requests. [`metrics`] serves the counters.
+//! - [`platform`] and [`object_platform`] implement `topiclog`'s traits with [`bucket`], [`sql`], [`time`]
+//!   and [`upstream`].
+//! - [`operator`] serves the operator's commands, and [`files`] serves uploads and downloads.
 //! - [`outbound`] sends HTTP requests to token issuers and chain nodes.
 //! - [`environment`] reads the Worker's variables and bindings.
-//! - [`bindings`] imports the JavaScript functions that `worker` lacks.
+//! - [`bindings`] imports the JavaScript functions that `worker` does not provide.
 //! - `failure` adds requests that fail on purpose, in test builds only.
 //!
-//! A panic makes the WebAssembly instance unusable. [`panics`] logs it, and `edge/js/instance.js` replaces the instance and fails all running calls.
+//! A panic makes the WebAssembly instance unusable. [`panics`] logs it, and `edge/js/instance.js` replaces
+//! the instance and fails all running calls.
 
 mod app_login;
 mod authentication;

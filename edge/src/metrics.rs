@@ -1,6 +1,7 @@
-//! Serves this process's counters and the deployment's state as Prometheus text.
+//! Serves this process's counters and the deployment's state in the Prometheus text format.
 //!
-//! The path exists only if the metrics token or the operator's is set, and requires one of them. Other credentials are not accepted.
+//! The path exists only if the metrics token or the operator's token is set, and requires one of them. Other
+//! credentials are not accepted.
 
 use std::cell::RefCell;
 
@@ -23,14 +24,15 @@ pub(crate) const PATH: &str = "/metrics";
 /// The deadline of each call that reads the deployment's state.
 const STATE_DEADLINE_MS: u32 = 5_000;
 
-/// How long the reports of the objects are cached, in milliseconds. Reading them wakes every shard, which costs money.
+/// How long the reports from the shards and the Dispatcher are cached, in milliseconds. Reading them wakes
+/// every shard, which costs money.
 const REPORTS_LIFETIME_MS: u64 = 5 * 60 * 1_000;
 
 thread_local! {
     static REPORTS: RefCell<Reports> = RefCell::default();
 }
 
-/// What the shards and the Dispatcher have last reported.
+/// The most recent shard sizes and push counts, as reported by the shards and the Dispatcher.
 #[derive(Clone, Default)]
 struct Reports {
     read_ms: u64,
@@ -38,7 +40,7 @@ struct Reports {
     push: Vec<(String, u64)>,
 }
 
-/// Answers a request for the metrics.
+/// Handles a request for the metrics.
 pub(crate) async fn answer(request: &Request, platform: &WorkerPlatform) -> Response {
     let settings = match operator::admit(request, Privilege::Metrics, "GET", platform) {
         Ok(settings) => settings,

@@ -1,4 +1,5 @@
-//! The Rust half of a Durable Object. `edge/js/object.js` owns one [`ObjectHost`] and passes every event to it.
+//! The Rust half of a Durable Object. `edge/js/object.js` owns one [`ObjectHost`] and passes every event to
+//! it.
 
 use std::{
     cell::{OnceCell, RefCell},
@@ -32,7 +33,7 @@ impl Randomness for RuntimeRandomness {
     }
 }
 
-/// One running object.
+/// The Rust side of one running Durable Object.
 #[wasm_bindgen]
 pub struct ObjectHost {
     name: String,
@@ -43,7 +44,7 @@ pub struct ObjectHost {
 
 #[wasm_bindgen]
 impl ObjectHost {
-    /// The host of the object called `name`.
+    /// Creates the host for the Durable Object called `name`.
     #[wasm_bindgen(constructor)]
     pub fn new(name: String, state: DurableObjectState, env: Env) -> Self {
         let scope = Rc::new(ObjectScope::new(state.into()));
@@ -55,7 +56,7 @@ impl ObjectHost {
         }
     }
 
-    /// Runs a method and returns its encoded answer.
+    /// Runs a method and returns its encoded response.
     pub async fn call(&self, method: String, request: Vec<u8>) -> Uint8Array {
         let host = self.host();
         #[cfg(feature = "test-panics")]
@@ -72,14 +73,14 @@ impl ObjectHost {
         answered.encode()[..].into()
     }
 
-    /// A message stream was accepted.
+    /// Handles a newly accepted message stream.
     pub fn accepted(&self, socket: u64) {
         if let Ok(host) = self.host() {
             host.opened(SocketId(socket));
         }
     }
 
-    /// A message arrived on a stream.
+    /// Handles a message that arrived on a stream.
     pub async fn message(&self, socket: u64, message: Vec<u8>) {
         if let Ok(host) = self.host()
             && let Some(status) = host.message(SocketId(socket), message.into()).await
@@ -88,7 +89,7 @@ impl ObjectHost {
         }
     }
 
-    /// A message stream ended.
+    /// Handles the end of a message stream.
     pub fn closed(&self, socket: u64) {
         self.platform.scope.forget_socket(SocketId(socket));
         if let Ok(host) = self.host() {
@@ -96,7 +97,7 @@ impl ObjectHost {
         }
     }
 
-    /// The alarm went off. After a failure, the runtime logs it and retries the alarm.
+    /// Handles the object's alarm. If this fails, the runtime logs the error and retries the alarm.
     pub async fn alarm(&self) -> Result<(), String> {
         let result = async { self.host()?.alarm().await }.await;
         result.map_err(|status| format!("the alarm of {} has failed: {}", self.name, status.message))
@@ -104,7 +105,8 @@ impl ObjectHost {
 }
 
 impl ObjectHost {
-    /// Creates the host on first use. Fails if the configuration or the object's name is invalid.
+    /// Returns the host, creating it on first use. Fails if the configuration or the object's name is
+    /// invalid.
     fn host(&self) -> Result<&Host<DurableObject>, Status> {
         if let Some(host) = self.host.get() {
             return Ok(host);
@@ -119,7 +121,8 @@ impl ObjectHost {
         Ok(self.host.get_or_init(|| host))
     }
 
-    /// Logs a failure that only an operator can fix, such as broken storage. Skips repeats and the caller's own mistakes.
+    /// Logs a failure that only an operator can fix, such as broken storage. Skips repeats and the caller's
+    /// own mistakes.
     fn log_failure(&self, status: &Status) {
         let needs_operator = matches!(status.code, Code::Unavailable | Code::Internal | Code::DataLoss)
             && moved::count_in(status).is_none();

@@ -24,7 +24,7 @@ use crate::{
 const NORMAL_CLOSE_CODE: u16 = 1000;
 
 thread_local! {
-    /// Cloudflare may run many shards in one isolate.
+    /// The memory pool shared by all objects in this isolate. Cloudflare may run many shards in one isolate.
     static MEMORY: OnceCell<Pool> = const { OnceCell::new() };
 }
 
@@ -36,7 +36,8 @@ pub(crate) type DurableObject = Runtime<Rc<ObjectScope>>;
 pub(crate) struct ObjectScope {
     state: State,
     database: Database,
-    /// A cache. Finding a socket by its tag costs more than sending a message on it.
+    /// A cache of sockets by id, because looking up a socket by its tag costs more than sending a message on
+    /// it.
     sockets: RefCell<HashMap<SocketId, WebSocket>>,
     /// The earliest alarm time that was requested and is not stored yet.
     pending_alarm_ms: Cell<Option<u64>>,
@@ -99,7 +100,8 @@ impl ObjectPlatform for DurableObject {
     fn bucket(&self, lender: Option<u32>) -> Option<Folder> {
         let id = match lender {
             None => self.scope.state.id().to_string(),
-            // A stub calls nothing until it is used. It fails only without the binding that has created this object.
+            // Creating a stub does not call the object. It fails only if the binding that created this object
+            // is missing.
             Some(shard) => stub(&self.env, ObjectName::Shard(shard))
                 .ok()?
                 .id()
@@ -126,7 +128,8 @@ impl ObjectPlatform for DurableObject {
     fn set_alarm(&self, at_ms: u64) {
         let scope = Rc::clone(&self.scope);
         match scope.pending_alarm_ms.replace(Some(at_ms)) {
-            // A second task would read the same stored time as the first, and could overwrite an earlier alarm.
+            // Merge into the pending task. A second task would read the same stored time as the first, and
+            // could overwrite an earlier alarm.
             Some(pending_ms) => scope.pending_alarm_ms.set(Some(pending_ms.min(at_ms))),
             None => spawn_local(async move {
                 if let Err(error) = scope.store_alarm().await {
@@ -164,7 +167,7 @@ impl ObjectPlatform for DurableObject {
         let Some(accepted) = self.scope.accepted_socket(socket) else {
             return;
         };
-        // With its old attachment, the stream could miss envelopes after a sleep.
+        // With a stale attachment, the stream could miss envelopes after hibernation, so close it instead.
         if accepted.attach(attachment.map(Uint8Array::from)).is_err() {
             self.close(socket, "its topics cannot be recorded");
         }

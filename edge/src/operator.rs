@@ -24,7 +24,8 @@ use crate::{
 
 pub(crate) const PATH_PREFIX: &str = "/operator/";
 
-/// Checks that a request has a token with `privilege`, and the HTTP `method`. If no such token is set, nothing is found.
+/// Checks that a request has a token granting `privilege` and uses the HTTP `method`. Fails with a 404
+/// response if no such token is configured.
 pub(crate) fn admit(
     request: &Request,
     privilege: Privilege,
@@ -45,7 +46,8 @@ pub(crate) fn admit(
     Ok(settings)
 }
 
-/// Answers a command. Every answer has the header `conclave-operator`, which tells it from a proxy's.
+/// Handles an operator command. Every response has the `conclave-operator` header, which distinguishes it
+/// from a proxy's response.
 pub(crate) async fn answer(
     name: &str,
     request: &Request,
@@ -53,12 +55,13 @@ pub(crate) async fn answer(
     has_app_login: bool,
 ) -> Response {
     let response = respond(name, request, platform, has_app_login).await;
-    // Only the headers of a fetched response can refuse a change.
+    // This cannot fail, because only the headers of a fetched response are immutable.
     let _ = response.headers().set("conclave-operator", "1");
     response
 }
 
-/// HTTP status 503 means that a retry may succeed, and 400 that it cannot.
+/// Authorises and runs an operator command, and builds its response. HTTP status 503 means that a retry may
+/// succeed, and 400 that it cannot.
 async fn respond(name: &str, request: &Request, platform: &WorkerPlatform, has_app_login: bool) -> Response {
     let settings = match admit(request, Privilege::Operator, "POST", platform) {
         Ok(settings) => settings,
@@ -111,7 +114,8 @@ async fn run(
     Ok(response)
 }
 
-/// Suspends a user or lifts the suspension, for the code of an app's own Worker. No request leads here, so it needs no token.
+/// Suspends a user or lifts the suspension, on behalf of code in the app's own Worker. It is not reachable by
+/// any request, so it needs no token.
 #[wasm_bindgen(js_name = handleSuspension)]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 pub async fn handle_suspension(

@@ -35,7 +35,7 @@ pub(crate) async fn fetch_json(
     })
 }
 
-/// Sends a push notification. Returns the status of the answer, if one came in time.
+/// Sends a push notification. Returns the HTTP status of the response, or `None` on failure or timeout.
 pub(crate) async fn post(env: &Env, post: Post, deadline_ms: u32) -> Option<u16> {
     let pairs = post
         .headers
@@ -48,7 +48,7 @@ pub(crate) async fn post(env: &Env, post: Post, deadline_ms: u32) -> Option<u16>
     Some(status.ok()?.as_f64()? as u16)
 }
 
-/// The chains of a deployment.
+/// Returns the client for the deployment's configured EVM chains.
 pub(crate) fn chains(configuration: &Configuration) -> Rc<dyn Chains> {
     if configuration.chains.is_empty() {
         Rc::new(NoChains)
@@ -57,7 +57,8 @@ pub(crate) fn chains(configuration: &Configuration) -> Rc<dyn Chains> {
     }
 }
 
-/// Calls chain nodes with `fetch`. Has no state, because one request must not use another request's objects.
+/// A transport that calls chain nodes with `fetch`. It is stateless, because one request must not use another
+/// request's objects.
 #[derive(Clone, Copy, Debug)]
 struct Nodes;
 

@@ -1,16 +1,20 @@
-//! Keeps a panic from ending the isolate.
+//! Prevents a panic from terminating the isolate.
 //!
-//! The crate `worker` installs a panic hook that calls the runtime's `abortIsolate`. That ends the app that shares the isolate, and in a
-//! self-hosted workerd the whole process. `edge/js/instance.js` replaces only the instance (decision 0001).
+//! The `worker` crate installs a panic hook that calls the runtime's `abortIsolate`. That terminates the app
+//! that shares the isolate, and in a self-hosted workerd the whole process. `edge/js/instance.js` replaces
+//! only the WebAssembly instance instead (decision 0001).
 //!
-//! `worker` also gives `abortIsolate` to wasm-bindgen as its abort handler. That runs only in a build whose panics unwind, which ours do not.
+//! `worker` also registers `abortIsolate` as wasm-bindgen's abort handler. That handler runs only in builds
+//! whose panics unwind, and ours do not.
 
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::console_error;
 
-/// Replaces the hook of `worker` with one that only logs. Call it for each new instance.
+/// Replaces the `worker` crate's panic hook with one that only logs. Must be called for each new WebAssembly
+/// instance.
 ///
-/// This is no start function, because wasm-bindgen does not promise to run it after that of `worker`.
+/// This is not a start function, because wasm-bindgen does not guarantee that it would run after `worker`'s
+/// start function.
 #[wasm_bindgen(js_name = logPanics)]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 pub fn log_panics() {

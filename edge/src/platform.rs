@@ -1,4 +1,5 @@
-//! `topiclog`'s [`Platform`] on Cloudflare's runtime. The Worker and the Durable Objects share this implementation.
+//! `topiclog`'s [`Platform`] on Cloudflare's runtime. The Worker and the Durable Objects share this
+//! implementation.
 
 use std::{cell::OnceCell, rc::Rc};
 
@@ -25,7 +26,7 @@ thread_local! {
     static ISOLATE: OnceCell<Rc<Isolate>> = const { OnceCell::new() };
 }
 
-/// The runtime as code in the scope `S` sees it.
+/// A handle to Cloudflare's runtime for code running in the scope `S`: a Worker request or a Durable Object.
 #[derive(Clone, Debug)]
 pub(crate) struct Runtime<S> {
     pub(crate) env: Env,
@@ -48,7 +49,7 @@ impl Scope for Rc<Context> {
 pub(crate) type WorkerPlatform = Runtime<Rc<Context>>;
 
 impl WorkerPlatform {
-    /// The backend that serves this request.
+    /// Returns the backend that serves this request.
     pub(crate) fn backend(&self, configuration: &Rc<Configuration>) -> Backend<Self> {
         let new_isolate = || Rc::new(Isolate::new(outbound::chains(configuration)));
         let isolate = ISOLATE.with(|isolate| Rc::clone(isolate.get_or_init(new_isolate)));
@@ -124,7 +125,7 @@ async fn call(
     let answer = stub(env, to)?
         .call(method, request[..].into())
         .map_err(outcome_unknown)?;
-    // JavaScript has its own copy now.
+    // Free the request before waiting, because JavaScript now has its own copy.
     drop(request);
     match time::timeout(deadline_ms, JsFuture::from(answer)).await {
         Some(answer) => Ok(answer.map_err(outcome_unknown)?.unchecked_into()),
@@ -132,20 +133,23 @@ async fn call(
     }
 }
 
-/// A new stub of the object `name`. Every call takes one, because a stub stays broken after its object was reset.
+/// Creates a new stub for the object `name`. Every call uses a fresh stub, because a stub stays broken after
+/// its object is reset.
 pub(crate) fn stub(env: &Env, name: ObjectName) -> Result<ObjectStub, CallError> {
     let stub = environment::namespace(env, name)?.get_by_name(&name.to_string());
     Ok(stub.map_err(outcome_unknown)?.into_rpc())
 }
 
-/// The error of an operation that the runtime failed. The operation may still have happened.
+/// Converts a runtime error to `CallError::OutcomeUnknown`, because the failed operation may still have taken
+/// effect.
 pub(crate) fn outcome_unknown(error: impl Into<worker::Error>) -> CallError {
     CallError::OutcomeUnknown {
         reason: describe(error),
     }
 }
 
-/// A response message: either built in WebAssembly, or received from an object and left in JavaScript's memory.
+/// A response message: either built in WebAssembly, or received from an object and left in JavaScript's
+/// memory.
 #[derive(Clone, Debug)]
 pub(crate) enum PassedResponse {
     Made(Bytes),
@@ -185,7 +189,7 @@ impl PassedResponse {
     }
 }
 
-/// Decodes an object's answer without copying the response message into WebAssembly.
+/// Decodes the result of a call to an object without copying the response message into WebAssembly.
 fn take_apart(answer: &Uint8Array) -> Answered<PassedResponse> {
     let length = answer.length();
     let head = answer.subarray(0, length.min(answer::HEAD_BYTES as u32)).to_vec();

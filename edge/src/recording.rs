@@ -1,7 +1,7 @@
 //! Writes one log line and updates the metrics for each request, when its response ends.
 //!
-//! This happens when the [`Recording`] is dropped. If no status was recorded, the client disconnected, and the request
-//! counts as cancelled.
+//! This happens when the [`Recording`] is dropped. If no status was recorded, the client disconnected, and
+//! the request counts as cancelled.
 
 use std::{
     cell::{Cell, RefCell},
@@ -28,19 +28,19 @@ pub(crate) fn key_set_settled(is_fetched: bool) {
     COUNTERS.with_borrow_mut(|counters| counters.key_set_settled(is_fetched));
 }
 
-/// The counters of this process.
+/// Returns a snapshot of this process's counters.
 pub(crate) fn counters() -> Counters {
     COUNTERS.with_borrow(Counters::clone)
 }
 
-/// When this process began to count, in seconds since the Unix epoch.
+/// Returns when this process started counting, in seconds since the Unix epoch.
 pub(crate) fn counting_since_seconds() -> u64 {
     let since = COUNTING_SINCE_SECONDS.get().unwrap_or_else(|| now_ms() / 1_000);
     COUNTING_SINCE_SECONDS.set(Some(since));
     since
 }
 
-/// How many bytes of a request's body were read.
+/// A shared counter of the bytes read from a request's body.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ReceivedBytes(Rc<Cell<u64>>);
 
@@ -54,7 +54,7 @@ impl ReceivedBytes {
 pub(crate) struct Recording {
     route: Route,
     request: RequestIdentity,
-    /// `None` if the configuration is invalid, which is logged separately.
+    /// The deployment's settings, or `None` if the configuration is invalid, which is logged separately.
     settings: Option<Rc<Settings>>,
     started_ms: u64,
     pub(crate) request_bytes: ReceivedBytes,
@@ -86,7 +86,7 @@ impl Recording {
         }
     }
 
-    /// The id of this request, for `x-request-id`.
+    /// Returns the id of this request, for the `x-request-id` header.
     pub(crate) fn request_id(&self) -> &str {
         &self.request.request_id
     }
@@ -127,7 +127,7 @@ impl Drop for Recording {
         let completion = Completion {
             route: self.route,
             code: self.code.get().unwrap_or(Code::Cancelled),
-            // Clocks may be set back.
+            // Saturate, because the clock may have been set back.
             duration_ms: now_ms().saturating_sub(self.started_ms),
             request_bytes: self.request_bytes.0.get(),
             response_bytes: self.response_bytes.get(),

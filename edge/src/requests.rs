@@ -1,7 +1,7 @@
 //! Decodes the client's frames on a bidirectional stream, as `edge/js/http.js` pushes them in.
 //!
-//! A request body may be split anywhere, and its end closes the client's side. On a WebSocket, every message is one
-//! frame, and a trailer frame closes the client's side.
+//! A request body may be split anywhere, and its end closes the client's side. On a WebSocket, every message
+//! is one frame, and a trailer frame closes the client's side.
 
 use conclave_grpc_web::{Encoding, Frame, FrameDecoder, FrameError, Status, frame};
 use conclave_limits::{Eviction, Lease, Transfer};
@@ -22,8 +22,8 @@ pub struct RequestSink {
 }
 
 impl RequestSink {
-    /// Creates a sink that rejects frames longer than `max_request_bytes` and counts their bytes in `received`.
-    /// The empty lease `memory` counts an incomplete frame.
+    /// Creates a sink that rejects frames longer than `max_request_bytes` and counts incoming bytes in
+    /// `received`. `memory` is an initially empty lease that accounts for a partially received frame.
     pub(crate) fn new(
         requests: Requests<WorkerPlatform>,
         memory: Lease,
@@ -64,7 +64,8 @@ impl RequestSink {
 
 #[wasm_bindgen]
 impl RequestSink {
-    /// Adds a piece of a request body. If it returns false, await [`RequestSink::ready`] before the next piece.
+    /// Adds a chunk of the request body. If this returns false, await [`RequestSink::ready`] before pushing
+    /// the next chunk.
     pub fn push(&self, piece: Vec<u8>) -> bool {
         self.received.add(piece.len());
         let length = piece.len() as u64;
@@ -92,12 +93,12 @@ impl RequestSink {
         is_ready
     }
 
-    /// Resolves when another piece may follow.
+    /// Resolves when the sink can accept another chunk.
     pub async fn ready(&self) {
         self.requests.ready().await;
     }
 
-    /// The request body has ended.
+    /// Handles the end of the request body.
     pub fn end(&self) {
         match self.decoder.finish().map(|(_, mut decoder)| decoder.finish()) {
             Some(Ok(())) => self.requests.end(),
@@ -110,7 +111,8 @@ impl RequestSink {
     pub fn message(&self, message: &Uint8Array) {
         let length = message.length();
         self.received.add(length as usize);
-        // WebAssembly memory never shrinks, and the runtime accepts 32 MiB. The header is enough to refuse such a message.
+        // The runtime accepts messages of up to 32 MiB and WebAssembly memory never shrinks, so copy only the
+        // header of an oversized message, which is enough to reject it.
         let is_too_long = length as usize > self.max_request_bytes.saturating_add(frame::HEADER_BYTES);
         let end = if is_too_long {
             frame::HEADER_BYTES as u32
@@ -134,7 +136,7 @@ impl RequestSink {
         self.requests.fail(Status::internal(reason));
     }
 
-    /// The client has gone.
+    /// Fails the stream because the client has disconnected.
     pub fn lost(&self) {
         self.fail(Status::cancelled("the client disconnected"));
     }

@@ -27,10 +27,11 @@ use crate::{
     time,
 };
 
-/// A response up to this size fits the network's buffers, so a client cannot keep it in memory by not reading.
+/// The maximum size of a response that needs no memory lease. Such a response fits in the network buffers, so
+/// a client cannot pin it in memory by not reading.
 const UNCOUNTED_BYTES_MAX: usize = 16 << 10;
 
-/// The memory of a response that is being sent. JavaScript frees it.
+/// The memory lease of a response that is being sent. JavaScript frees it.
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 pub struct ResponseMemory(Rc<UnsentParts>);
@@ -38,7 +39,7 @@ pub struct ResponseMemory(Rc<UnsentParts>);
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 impl ResponseMemory {
-    /// Records that the client has taken a piece.
+    /// Records that the client has just read a chunk of the response.
     #[wasm_bindgen(js_name = tookPiece)]
     pub fn took_piece(&self) {
         self.0.taken_ns.set(time::now_ns());
@@ -46,7 +47,7 @@ impl ResponseMemory {
 }
 
 struct UnsentParts {
-    /// The same array from which JavaScript sends.
+    /// The unsent parts of the response. This is the same array that JavaScript sends from.
     parts: Array,
     lease: RefCell<Lease>,
     taken_ns: Cell<u64>,
@@ -76,7 +77,8 @@ impl Evictable for UnsentParts {
     }
 }
 
-/// The response of a call that ends at once. It leaves as an HTTP response, or as a message on a WebSocket.
+/// A complete, non-streaming response to a call. It is sent either as an HTTP response or as a WebSocket
+/// message.
 pub(crate) struct WholeResponse {
     code: Code,
     http_status: u16,
@@ -103,7 +105,8 @@ impl WholeResponse {
         }
     }
 
-    /// The headers that a page may read, and the body.
+    /// Converts the response for sending on a WebSocket. Returns the headers that CORS exposes to pages, and
+    /// the body.
     pub(crate) fn into_socket_answer(self) -> (Trailers, Vec<u8>) {
         let mut exposed = Trailers::default();
         for (name, value) in &self.fields {
@@ -116,7 +119,7 @@ impl WholeResponse {
     }
 }
 
-/// A response that does not belong to an RPC.
+/// Builds a plain HTTP response for a request that is not an RPC.
 pub(crate) fn plain(status: u16, headers: &[(&str, &str)], body: &[u8]) -> Response {
     let parts = Vec::from_iter((!body.is_empty()).then(|| body.into()));
     whole_response(status, to_headers(headers), parts)
@@ -134,12 +137,13 @@ pub(crate) fn to_headers(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> Heade
 }
 
 impl Call {
-    /// The headers of a response that streams.
+    /// Builds the headers of a streaming response.
     pub(crate) fn headers(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Headers {
         to_headers(&self.fields(fields, instance))
     }
 
-    /// The headers of every response: `fields`, the request id, the time, and the Router instance if it is known.
+    /// Returns `fields` plus the headers that every response has: the request id, the time, and the Router
+    /// instance if it is known.
     fn fields(&self, fields: &[(&str, &str)], instance: Option<&str>) -> Vec<(String, String)> {
         let request_id = (REQUEST_ID_HEADER, self.recording.request_id());
         let instance = instance.map(|instance| (ROUTER_INSTANCE_HEADER, instance));
@@ -150,14 +154,16 @@ impl Call {
             .collect()
     }
 
-    /// The response of a unary RPC. A large one counts as `memory` until it is sent.
+    /// Builds the response to a unary RPC. A large response is charged to the `memory` lease until it has
+    /// been sent.
     pub(crate) fn respond_unary(
         &self,
         encoding: Encoding,
         reply: Reply<PassedResponse>,
         mut memory: Lease,
     ) -> WholeResponse {
-        // The backend has already applied max_response_bytes, from which GetConfiguration is exempt (CONF-009).
+        // The backend has already applied max_response_bytes, from which GetConfiguration is exempt
+        // (CONF-009).
         let max_bytes = bytes_limit(TRANSPORT_CEILING_BYTES);
         let parts = reply.result.and_then(|message| match message {
             // The message stays in JavaScript's memory. Only the framing is built here.
@@ -191,7 +197,7 @@ impl Call {
         }
     }
 
-    /// The response of an RPC that failed before its first message.
+    /// Builds the response to an RPC that failed before its first message.
     pub(crate) fn respond_error(
         &self,
         encoding: Encoding,
@@ -210,7 +216,7 @@ impl Call {
         self.respond(status.code, self.fields(&fields, instance), parts)
     }
 
-    /// The response for a client that does not speak gRPC-Web.
+    /// Builds a plain HTTP response for a client that does not speak gRPC-Web.
     pub(crate) fn respond_http(&self, http_status: u16, fields: &[(&str, &str)]) -> WholeResponse {
         let code = Code::from_http_status(http_status);
         WholeResponse {
@@ -219,7 +225,8 @@ impl Call {
         }
     }
 
-    /// Whether Cloudflare may have translated this call from native gRPC. Its translation needs a trailer frame.
+    /// Returns whether Cloudflare may have translated this call from native gRPC. That translation requires
+    /// the status to be in a trailer frame.
     fn may_be_translated(&self) -> bool {
         self.head.header("cf-ray").is_some() && self.head.header("x-grpc-web").is_none()
     }

@@ -1,5 +1,5 @@
-//! The entry point of the Worker. Sorts each HTTP request into a CORS preflight, the metrics, an operator's command, an
-//! uploaded file, a static file or an RPC.
+//! The entry point of the Worker. Routes each HTTP request as a CORS preflight, a metrics request, an
+//! operator command, a file upload or download, a static file or an RPC.
 
 use std::rc::Rc;
 
@@ -26,7 +26,7 @@ use crate::{
     upload::RequestBody,
 };
 
-/// Answers a request. `login` asks the app who the caller is; see [`AppLogin`].
+/// Handles an HTTP request. `login` is the host app's callback for identifying the caller; see [`AppLogin`].
 #[wasm_bindgen(js_name = handleFetch)]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 pub async fn handle_fetch(
@@ -81,7 +81,7 @@ fn preflight(request: &Request, path: &str) -> Response {
     plain(cors::PREFLIGHT_HTTP_STATUS, &headers, &[])
 }
 
-/// Serves a file of the site, if the deployment has one. Needs no credential.
+/// Serves a static file, if the deployment includes a site. Needs no credential.
 async fn serve_file(request: Request, env: &Env) -> Response {
     let Some(assets) = environment::binding::<Fetcher>(env, "ASSETS") else {
         return plain(404, &[], &[]);

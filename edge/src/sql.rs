@@ -15,7 +15,8 @@ const CONSTRAINT_FAILED: &str = "constraint failed";
 const SCRATCH_BYTES: u32 = 64 * 1024;
 
 thread_local! {
-    /// Holds the blob parameters of the running statement. Allocating an array for each blob slows down large batches.
+    /// Holds the blob parameters of the running statement. Allocating an array for each blob slows down large
+    /// batches.
     static SCRATCH: Uint8Array = Uint8Array::new_with_length(SCRATCH_BYTES);
 }
 
@@ -36,7 +37,7 @@ impl Database {
         }
     }
 
-    /// Runs a statement to its end. Asks the runtime for rows only if `has_rows` returns true.
+    /// Runs a statement to completion. Fetches rows from the runtime only if `has_rows` returns true.
     fn run(
         &self,
         statement: &str,
@@ -45,7 +46,8 @@ impl Database {
     ) -> Result<Vec<Row>, SqlError> {
         let parameters = to_parameters(parameters);
         let cursor = self.sql.exec_raw(statement, parameters).map_err(refused)?;
-        // Only `raw` catches exceptions. With the cursor's other methods, a failed statement would lose the instance.
+        // Only `raw` catches exceptions. With the cursor's other methods, a failed statement would make the
+        // WebAssembly instance unusable.
         let rows = has_rows(&cursor).then(|| cursor.raw()).into_iter().flatten();
         let rows = rows.map(|row| to_row(row.map_err(refused)?)).collect();
         self.rows_written.update(|sum| sum + cursor.rows_written() as u64);
@@ -66,7 +68,8 @@ impl Sql for Database {
 
     fn transaction<T, E: From<SqlError>>(&self, body: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
         let mut outcome = None;
-        // `worker` passes on only its own errors. Any of them rolls the transaction back.
+        // `worker` propagates only its own error type, so the real result is kept in `outcome`. Any error
+        // rolls the transaction back.
         let finished = self.storage.transaction_sync(|| match outcome.insert(body()) {
             Ok(_) => Ok(()),
             Err(_) => Err("the transaction is rolled back".into()),
@@ -83,7 +86,7 @@ impl Sql for Database {
     }
 
     fn size_bytes(&self) -> Result<u64, SqlError> {
-        // `SqlStorage::database_size` returns a `usize`, which ends at 4 GiB in WebAssembly.
+        // `SqlStorage::database_size` returns a `usize`, which is limited to 4 GiB in WebAssembly.
         let storage: &bindings::Storage = self.storage.as_raw().unchecked_ref();
         Ok(storage.sql().database_size().map_err(refused)? as u64)
     }
@@ -93,7 +96,8 @@ impl Sql for Database {
     }
 }
 
-/// Converts straight to JavaScript. A [`SqlStorageValue`] owns its bytes, so it would copy every blob once more.
+/// Converts SQL parameters directly to JavaScript values. Going through [`SqlStorageValue`], which owns its
+/// bytes, would copy every blob an extra time.
 fn to_parameters(values: &[Value]) -> Vec<JsValue> {
     let mut used = 0;
     let parameters = values.iter().map(|value| match value {

@@ -8,26 +8,28 @@ use futures_util::{
 };
 use worker::Delay;
 
-/// The longest [`Delay`], about 25 days. A longer one overflows and ends at once.
+/// The longest possible [`Delay`], about 25 days. A longer delay overflows and fires immediately.
 const DELAY_MS_MAX: u32 = i32::MAX.unsigned_abs();
 
-/// Milliseconds since the Unix epoch.
+/// Returns the current time in milliseconds since the Unix epoch.
 pub(crate) fn now_ms() -> u64 {
     js_sys::Date::now() as u64
 }
 
-/// Nanoseconds since the Unix epoch, in steps of one millisecond.
+/// Returns the current time in nanoseconds since the Unix epoch, with millisecond resolution.
 pub(crate) fn now_ns() -> u64 {
     now_ms() * 1_000_000
 }
 
-/// Resolves after `milliseconds`. Dropping the future cancels the timer, so that an object can sleep.
+/// Resolves after `milliseconds`. Dropping the future cancels the timer, so that a Durable Object can
+/// hibernate.
 pub(crate) fn delay(milliseconds: u32) -> impl Future<Output = ()> + Unpin {
-    // `Delay` wakes the task that polled it first. `shared` wakes the task that polled last, as a future must.
+    // `Delay` wakes the task that polled it first. `shared` wakes the task that polled last, as a future
+    // must.
     Delay::from(Duration::from_millis(milliseconds.min(DELAY_MS_MAX).into())).shared()
 }
 
-/// The result of `work`, or `None` if it takes longer than `milliseconds`.
+/// Returns the result of `work`, or `None` if it takes longer than `milliseconds`.
 pub(crate) async fn timeout<T>(milliseconds: u32, work: impl Future<Output = T>) -> Option<T> {
     match select(pin!(work), delay(milliseconds)).await {
         Either::Left((result, _)) => Some(result),

@@ -1,7 +1,9 @@
-//! Reads the body of a call that has one message, after checking its length. Its memory is counted as it arrives.
+//! Reads the body of a call that has a single request message, after checking its length. Memory is accounted
+//! for as the body arrives.
 //!
-//! The body of a refused call is never kept. But a client that is still sending would see a network error in place of the
-//! status, so a body of a plausible length is skipped first. A longer one is not read at all.
+//! The body of a rejected call is never kept. However, a client that is still sending would see a network
+//! error instead of the status, so a body of plausible length is first read and discarded. A longer body is
+//! not read at all.
 
 use bytes::Bytes;
 use conclave_credentials::public_path;
@@ -18,21 +20,23 @@ use crate::{
     platform::WorkerPlatform,
 };
 
-/// Room for a frame's header, and for the start of a second message, which is refused.
+/// Extra bytes allowed for a frame header and for the start of a second message, so that one can be detected
+/// and rejected.
 const FRAMING_BYTES: usize = 64;
-/// A refused body of this length is always skipped.
+/// The length up to which the body of a rejected call is always read and discarded, whatever the call's size
+/// limit.
 const SKIPPED_BYTES_MIN: usize = 64 << 10;
 
 /// The body of a call, without its head frame.
 pub(crate) enum RequestBody {
-    /// The body of an HTTP request, which may still be on its way.
+    /// The body of an HTTP request, which may still be arriving.
     Upload(Upload),
-    /// Bytes that are all here, such as a message on a WebSocket.
+    /// A body that has been received in full, such as a WebSocket message.
     Arrived(Bytes),
 }
 
 impl RequestBody {
-    /// The length in bytes that the request or its first frame declares.
+    /// Returns the length in bytes that the request or its first frame declares.
     async fn declared_length(&self, encoding: Encoding) -> Result<Option<f64>, Status> {
         match self {
             Self::Arrived(bytes) => Ok(Some(bytes.len() as f64)),
@@ -43,7 +47,8 @@ impl RequestBody {
         }
     }
 
-    /// How many bytes to read for a message of at most `max_bytes`. Fails with OUT_OF_RANGE if the body declares more.
+    /// Returns how many body bytes to read for a message of at most `max_bytes`. Fails with OUT_OF_RANGE if
+    /// the body declares a greater length.
     async fn bytes_max(&self, encoding: Encoding, max_bytes: usize) -> Result<usize, Status> {
         let longest = body_bytes_max(max_bytes);
         let length = self
@@ -55,12 +60,13 @@ impl RequestBody {
                 "the request is longer than {max_bytes} bytes"
             )));
         }
-        // Only a body without a `content-length` can go on behind its frame. The others need no read to find their end.
+        // Only a body without a `content-length` can continue past its declared length. Other bodies need no
+        // extra read to find their end.
         let may_go_on = matches!(self, Self::Upload(upload) if upload.length().is_none());
         Ok(if may_go_on { length + FRAMING_BYTES } else { length })
     }
 
-    /// Reads the whole body, or at least its first `bytes`. No pool counts them.
+    /// Reads the whole body, or at least its first `bytes` bytes, without charging them to a memory pool.
     pub(crate) async fn read(&self, bytes: usize) -> Result<Vec<u8>, Status> {
         match self {
             Self::Arrived(all) => Ok(all.to_vec()),
@@ -70,7 +76,7 @@ impl RequestBody {
         }
     }
 
-    /// Skips the rest of the body, unless the body is longer than `bytes`.
+    /// Reads and discards the rest of the body, unless the body is longer than `bytes`.
     pub(crate) async fn discard(&self, bytes: usize) {
         if let Self::Upload(upload) = self {
             upload.discard(bytes).await;
@@ -79,7 +85,8 @@ impl RequestBody {
 }
 
 impl Call {
-    /// Returns the message, and the lease on its memory. Drops `body`, which may hold another copy.
+    /// Reads the request message, and returns it with the lease on its memory. Drops `body`, which may hold
+    /// another copy.
     pub(crate) async fn read_message(
         &self,
         body: RequestBody,
@@ -88,20 +95,22 @@ impl Call {
         context: &CallContext,
     ) -> Result<(Bytes, Lease), Status> {
         if !self.is_served() {
-            // The backend refuses an unknown path whatever its message is.
+            // The backend rejects an unknown path regardless of the message.
             self.discard_body(&body).await;
             return Ok(Default::default());
         }
         let read = self.read_body(&body, encoding, backend, context).await;
         if read.is_err() {
-            // A client that has not read the configuration may send up to the ceiling, and must get OUT_OF_RANGE (API-281).
+            // A client that has not read the configuration may send up to the transport ceiling, and must
+            // still receive OUT_OF_RANGE (API-281).
             let plausible = self.short_request_bytes().unwrap_or(TRANSPORT_CEILING_BYTES);
             self.skip(&body, bytes_limit(plausible)).await;
         }
         read
     }
 
-    /// Skips the body of a refused call. A bidirectional call's body may not end before the response starts.
+    /// Reads and discards the body of a rejected call. Does nothing for a bidirectional call, whose body
+    /// might not end until the response starts.
     pub(crate) async fn discard_body(&self, body: &RequestBody) {
         if !self.is_bidirectional() {
             self.skip(body, self.request_bytes_max()).await;
@@ -125,7 +134,8 @@ impl Call {
     ) -> Result<(Bytes, Lease), Status> {
         let max_bytes = self.request_bytes_max();
         let (bytes, memory) = if public_path::is_public(&self.path) {
-            // Anybody can make these calls, so they use no memory of admitted callers. Their requests are short.
+            // Anyone can make these calls, so they must not use the memory pool of admitted callers. Their
+            // requests are short.
             let read = async { body.read(body.bytes_max(encoding, max_bytes).await?).await };
             let bytes = backend
                 .wait_for_stranger(max_bytes as u64, read, context)
@@ -154,7 +164,7 @@ impl Call {
         Backend::<WorkerPlatform>::short_request_bytes(&self.path)
     }
 
-    /// The longest message that this call may have. 0 if it cannot be served.
+    /// Returns the maximum size of this call's request message, or 0 if the call cannot be served.
     fn request_bytes_max(&self) -> usize {
         let settings = environment::settings(&self.platform.env)
             .ok()
@@ -167,13 +177,13 @@ impl Call {
     }
 }
 
-/// The next 1 to `bytes_max` bytes of `upload`, or none at its end.
+/// Returns the next 1 to `bytes_max` bytes of `upload`, or an empty buffer at the end of the body.
 pub(crate) async fn next_piece(upload: &Upload, bytes_max: usize) -> Result<Bytes, Status> {
     let piece = arrived(upload.next(bytes_max).await)?;
     Ok(piece.unchecked_into::<Uint8Array>().to_vec().into())
 }
 
-/// Converts a failed or late read to a status.
+/// Converts a read that failed or timed out to an error status.
 fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
     match read {
         Ok(value) if value.is_undefined() => {
@@ -187,7 +197,8 @@ fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
     }
 }
 
-/// The longest body with a message of `max_request_bytes`, in either encoding.
+/// Returns the maximum length of a body that carries a message of `max_request_bytes`, in binary or base64
+/// encoding.
 fn body_bytes_max(max_request_bytes: usize) -> usize {
     max_request_bytes.div_ceil(3) * 4 + FRAMING_BYTES
 }

@@ -33,7 +33,7 @@ pub(crate) struct Upstream {
     _connection: Connection,
     socket: bindings::Upstream,
     waker: Rc<AtomicWaker>,
-    /// JavaScript calls this until the connection is dropped.
+    /// The wake callback, which JavaScript may call until the connection is dropped.
     _wake: Closure<dyn FnMut()>,
 }
 

@@ -1,4 +1,5 @@
-//! Lists the keys, the suspended callers and the retired devices, so that the Worker can check callers without asking for each one.
+//! Builds the access list: the Registry's keys, the suspended callers and the recently retired devices. It
+//! lets the Worker check callers without querying the Registry for each one.
 
 use conclave_crypto::TrustedKeys;
 use conclave_grpc_web::Status;
@@ -7,7 +8,8 @@ use conclave_sql::Sql;
 
 use crate::Registry;
 
-/// The method that returns the [`AccessList`]. It is no RPC path, so only the Worker can call it.
+/// The internal method that returns the [`AccessList`]. It is not an RPC path, so only the Worker can call
+/// it.
 pub const ACCESS_METHOD: &str = "access";
 
 impl<S: Sql> Registry<S> {

@@ -1,5 +1,6 @@
-//! Suspends callers. The Worker learns of them from the access list, and refuses their calls.
-//! A suspended agent can still sign, and publish through another caller. So lookups also tell its peers.
+//! Suspends callers. The Worker finds them in the access list and rejects their calls. A suspended agent can
+//! still sign messages and publish them through another caller, so lookups also report the suspension to its
+//! peers.
 
 use conclave_crypto::{AgentId, AgentName, UserId};
 use conclave_grpc_web::Status;
@@ -11,14 +12,16 @@ use crate::{Registry, failure::Failure};
 pub(crate) const TABLE: &str =
     "CREATE TABLE suspended_caller (caller TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID";
 
-/// The most suspended callers. Every isolate keeps the list in memory.
+/// The maximum number of suspended callers, which is limited because every Worker isolate keeps the list in
+/// memory.
 pub const SUSPENDED_CALLERS_MAX: u64 = 1_000;
 
 impl<S: Sql> Registry<S> {
-    /// Suspends `caller`. Returns `false` if it was suspended already.
+    /// Suspends `caller`. Returns `false` if it was already suspended.
     ///
     /// # Errors
-    /// `FAILED_PRECONDITION` if [`SUSPENDED_CALLERS_MAX`] callers are suspended, and `INTERNAL` if storage fails.
+    /// `FAILED_PRECONDITION` if [`SUSPENDED_CALLERS_MAX`] callers are already suspended, and `INTERNAL` if
+    /// storage fails.
     pub fn suspend_caller(&self, caller: &CallerId) -> Result<bool, Status> {
         self.write(|| {
             let is_new = self.exists(
@@ -33,7 +36,7 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// Ends the suspension of `caller`. Returns `false` if it was not suspended.
+    /// Lifts the suspension of `caller`. Returns `false` if it was not suspended.
     ///
     /// # Errors
     /// `INTERNAL` if storage fails.
@@ -46,7 +49,8 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// Whether an agent is suspended in any way: by its name, by its id, or as the device of `user` or else as a program.
+    /// Returns whether an agent is suspended by name, by id, or through its account. The account is `user`
+    /// for a device, and otherwise the program called `name`.
     pub(crate) fn is_agent_suspended(
         &self,
         agent: AgentId,
@@ -64,7 +68,7 @@ impl<S: Sql> Registry<S> {
         )
     }
 
-    /// The suspended callers as text, in alphabetical order.
+    /// Returns the ids of the suspended callers as text, in alphabetical order.
     ///
     /// # Errors
     /// `INTERNAL` if storage fails.

@@ -4,13 +4,13 @@ use conclave_limits::{Login, Rate, Rates};
 use sha2::{Digest, Sha256};
 use std::fmt;
 
-/// The shortest admission token, in characters.
+/// The minimum length of an admission token, in characters.
 pub const ADMISSION_TOKEN_LENGTH_MIN: usize = 8;
 
-/// The longest admission token, in characters.
+/// The maximum length of an admission token, in characters.
 pub const ADMISSION_TOKEN_LENGTH_MAX: usize = 512;
 
-/// Names that users could mistake for the operator.
+/// The agent names that are reserved by default, because users could mistake them for the operator.
 pub const RESERVED_NAMES_DEFAULT: [&str; 17] = [
     "abuse",
     "admin",
@@ -31,7 +31,8 @@ pub const RESERVED_NAMES_DEFAULT: [&str; 17] = [
     "system",
 ];
 
-/// Who may register a name. A one-time token for the name is enough under every policy.
+/// The policy for who may register an agent name. A one-time token for the name is sufficient under every
+/// policy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum NamePolicy {
     /// Any caller may register any free name.
@@ -39,15 +40,16 @@ pub enum NamePolicy {
     Open,
     /// Every name needs a one-time token.
     Token,
-    /// A caller may register the name that this claim of its JSON Web Token contains.
+    /// A caller may register the name found in this claim of its JSON Web Token.
     Claim(String),
-    /// This claim of a caller's JSON Web Token is its user id, and the user's agents get their names from the Registry.
-    /// The holder of an API key may register any free name.
+    /// This claim of a caller's JSON Web Token holds the user id, and the Registry assigns the names of the
+    /// user's devices. A caller with an API key may register any free name.
     User(String),
 }
 
 impl NamePolicy {
-    /// Who a caller is whose verified token has these string `claims`. A caller without a token has none.
+    /// Determines a caller's login from the string `claims` of its verified token. Pass an empty slice for a
+    /// caller without a token.
     #[must_use]
     pub fn login_of(&self, claims: &[(String, String)]) -> Login {
         let Self::User(claim) = self else {
@@ -59,7 +61,7 @@ impl NamePolicy {
     }
 }
 
-/// The text is not a [`NamePolicy`].
+/// The error returned when a string is not a valid [`NamePolicy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("is not open, token, or claim: or user: followed by the name of a claim")]
 pub struct NamePolicyError;
@@ -84,31 +86,33 @@ impl std::str::FromStr for NamePolicy {
 /// A Registry's configuration.
 #[derive(Clone, PartialEq, Eq)]
 pub struct RegistryConfiguration {
-    /// The Ed25519 seed that signs cards. If unset, the Registry generates a seed and stores it.
+    /// The Ed25519 seed of the key that signs agent cards. If unset, the Registry generates a seed and stores
+    /// it.
     pub signing_seed: Option<[u8; 32]>,
-    /// The seed of the key that the next rotation moves to.
+    /// The seed of the signing key that the next key rotation switches to.
     pub next_seed: Option<[u8; 32]>,
-    /// The thumbprint URI of the first key. If set, the Registry has run before: it opens only a storage with that key, and
-    /// creates none.
+    /// The thumbprint URI of the Registry's first key. Setting it declares that the Registry already exists:
+    /// only a database with that key is opened, and a new one is never created.
     pub pinned_key: Option<String>,
     /// A shared token that an agent must present to register, unless it has a one-time token.
     pub admission_token: Option<AdmissionToken>,
-    /// Who may register a name.
+    /// The policy for who may register a name.
     pub policy: NamePolicy,
     /// Names that need a one-time token under every policy.
     pub reserved_names: Vec<String>,
-    /// How many names or devices one caller may register. A registration with a one-time token is not counted.
+    /// The per-caller rate limit on registering names or devices. Registrations with a one-time token are not
+    /// counted.
     pub rate: Rates,
 }
 
 impl RegistryConfiguration {
-    /// The public keys of the configured seeds.
+    /// Returns the public keys of the configured seeds.
     pub fn keys(&self) -> impl Iterator<Item = conclave_crypto::PublicKey> {
         let seeds = [self.signing_seed, self.next_seed].into_iter().flatten();
         seeds.map(|seed| conclave_crypto::AgentKey::from_seed(seed).public_key())
     }
 
-    /// Returns the pinned key if it is not `first_key`, which is a thumbprint URI.
+    /// Returns the pinned key if it differs from `first_key`. Both are thumbprint URIs.
     #[must_use]
     pub fn pin_against(&self, first_key: &str) -> Option<&str> {
         self.pinned_key.as_deref().filter(|pinned| *pinned != first_key)
@@ -146,15 +150,15 @@ impl fmt::Debug for RegistryConfiguration {
 /// Why a configured admission token is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdmissionTokenError {
-    /// Too short to be secure, or too long.
+    /// The token is too short to be secure, or too long.
     #[error(
         "an admission token has {ADMISSION_TOKEN_LENGTH_MIN} to {ADMISSION_TOKEN_LENGTH_MAX} characters, not {length}"
     )]
     Length {
-        /// Its length in characters.
+        /// The token's length, in characters.
         length: usize,
     },
-    /// Not a `token68` (RFC 9110 section 11.2).
+    /// The token is not a valid `token68` (RFC 9110 section 11.2).
     #[error(
         "character {offset} of the admission token is not a letter, a digit or one of - . _ ~ + / and a final ="
     )]

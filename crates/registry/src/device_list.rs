@@ -1,18 +1,18 @@
-//! Decides which of a user's devices are active, and what a lookup shows of them.
+//! Decides which of a user's devices are active, and what a lookup reveals about them.
 
 use conclave_crypto::{AgentId, UserId, user::device_name};
 use conclave_proto::conclave::registry::v1::{Device, User, device::State};
 
 use crate::failure::Failure;
 
-/// How many devices of a user are active at once.
+/// The maximum number of a user's devices that count as active at the same time.
 pub const ACTIVE_DEVICES_MAX: usize = 5;
 
 /// How long a device stays active without being opened, in milliseconds: 30 days.
 pub const ACTIVE_MS: u64 = 30 * 86_400_000;
 
-/// A lookup has at most this many devices in use, and as many retired ones. The user who has more must not make others
-/// pay for them.
+/// The maximum number of non-retired devices that a lookup returns, and likewise of retired ones. This keeps
+/// a user with many devices from making lookups expensive for others.
 pub const LISTED_DEVICES_MAX: u32 = 100;
 
 /// What the Registry stores about a device. Times are milliseconds since the Unix epoch.
@@ -36,8 +36,8 @@ impl StoredDevice {
     }
 }
 
-/// The answer about an agent that has no user. If it is the device of an `erased` user, peers must still learn that it is
-/// retired.
+/// Builds the lookup response for an agent that has no user. If the agent is a device whose user was
+/// `erased`, it is still listed, so that peers learn that it is retired.
 pub(crate) fn without_user(erased: Option<StoredDevice>) -> User {
     User {
         devices: Vec::from_iter(erased.map(|device| device.to_wire(State::Retired, false))),
@@ -47,14 +47,15 @@ pub(crate) fn without_user(erased: Option<StoredDevice>) -> User {
 
 /// The devices of one user that a lookup returns.
 pub(crate) struct DeviceList {
-    /// Those in use come first, in the order of their last opening.
+    /// The listed devices. Those that are not retired come first, starting with the most recently opened.
     devices: Vec<StoredDevice>,
     has_more: bool,
 }
 
 impl DeviceList {
-    /// Takes the devices `in_use`, opened last first, and the `retired` ones, retired last first. The device that was
-    /// `asked` for is listed however many there are.
+    /// Builds the list from the devices `in_use`, most recently opened first, and the `retired` ones, most
+    /// recently retired first. Both are truncated to the limit, but the device that was `asked` for is always
+    /// included.
     pub(crate) fn new(
         in_use: Vec<StoredDevice>,
         retired: Vec<StoredDevice>,
@@ -68,7 +69,8 @@ impl DeviceList {
         Self { devices, has_more }
     }
 
-    /// The answer for `reader`. Only the user itself learns when it opened a device.
+    /// Converts the list into the lookup response for `reader`. The times at which devices were last opened
+    /// are only included if `reader` is `user`.
     pub(crate) fn into_wire(
         self,
         user: &UserId,

@@ -1,4 +1,4 @@
-//! Stores the devices of users: whose each is, when it was opened last, and whether it is retired
+//! Stores users' devices: who owns each, when it was last opened, and whether it is retired
 //! (docs/decisions/0065-users-in-the-registry.md). `device_list` decides which of them are active.
 
 use conclave_crypto::{AgentCard, AgentId, AgentName, UserId, agent_proof, user::device_name};
@@ -14,8 +14,8 @@ use crate::{
     request::{Sender, UserKey},
 };
 
-/// One permanent row for each device. A user id is a blob, because it may contain a zero byte. It is empty once
-/// the user is erased.
+/// The table of devices, with one permanent row each. `user_id` is a blob because it may contain a zero byte,
+/// and is empty once the user has been erased.
 pub(crate) const TABLE: &str = "CREATE TABLE device (
         agent_name TEXT NOT NULL PRIMARY KEY,
         agent_id BLOB NOT NULL,
@@ -28,22 +28,25 @@ pub(crate) const BY_USER: &str = "CREATE INDEX device_by_user ON device (user_id
 pub(crate) const BY_RETIREMENT: &str =
     "CREATE INDEX device_by_retirement ON device (retired_ms) WHERE retired_ms IS NOT NULL";
 
-/// The method that takes the 16 bytes of an agent id, and returns the byte 1 if that agent is a retired device, or else
-/// the byte 0. It is no RPC path, so only the Worker can call it.
+/// The internal method that checks whether an agent is a retired device. It takes the 16-byte agent id and
+/// returns a single byte, 1 if so and 0 otherwise. It is not an RPC path, so only the Worker can call it.
 pub const IS_RETIRED_METHOD: &str = "is-retired";
 
-/// The most retired devices in the access list, which every isolate keeps in memory. An isolate refuses a device that
-/// is left out at its next proof.
+/// The maximum number of retired devices in the access list, which every Worker isolate keeps in memory. A
+/// device that does not fit is rejected when it next presents a new proof.
 pub const RECENTLY_RETIRED_MAX: u32 = 1_000;
 
-/// How long the access list has a retired device: a little longer than an isolate can have cached its proof.
+/// How long a retired device stays in the access list: slightly longer than a Worker isolate can cache its
+/// proof.
 const RECENTLY_RETIRED_MS: u64 = (agent_proof::LIFETIME_SECONDS + 5 * agent_proof::LEEWAY_SECONDS) * 1_000;
 
-/// A device that is opened again within this time, with no other in between, costs no write.
+/// The window in which reopening a device is not written to the database, provided that the user has opened
+/// no other device in between.
 const REOPENED_MS: u64 = 3_600_000;
 
 impl<S: Sql> Registry<S> {
-    /// Records a card as a device of `user`, which counts as opened. The caller runs this in a transaction.
+    /// Records the card's agent as a device of `user` and marks it as just opened. Must be called inside a
+    /// transaction.
     pub(crate) fn add_device(
         &self,
         card: &AgentCard,
@@ -64,7 +67,7 @@ impl<S: Sql> Registry<S> {
         )?)
     }
 
-    /// Makes the sender the device that its user opened last. A retired device stays as it is.
+    /// Marks the sender as its user's most recently opened device. A retired device is left unchanged.
     pub(crate) fn report_opened(&self, sender: &Sender, now_ns: u64) -> Result<(), Status> {
         let agent = sender.require_agent()?;
         let user = sender.require_user()?;
@@ -93,8 +96,8 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// Retires the device `name` for ever. Returns `false` if it was retired already. With an `owner`, only that user's
-    /// devices are found; the operator passes `None`.
+    /// Permanently retires the device `name`. Returns `false` if it was already retired. If `owner` is given,
+    /// the device must belong to that user; the operator passes `None`.
     ///
     /// # Errors
     /// `NOT_FOUND` if there is no such device, and `INTERNAL` if storage fails.
@@ -113,7 +116,7 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// The devices of `user`, as that user sees them.
+    /// Returns the devices of `user`, including the details that only that user may see.
     ///
     /// # Errors
     /// `INTERNAL` if storage fails.
@@ -121,7 +124,7 @@ impl<S: Sql> Registry<S> {
         self.lookup_user(&UserKey::UserId(user.clone()), Some(user), now_ns)
     }
 
-    /// A user with its devices, as `reader` may see them.
+    /// Looks up a user and their devices, limited to what `reader` may see.
     pub(crate) fn lookup_user(
         &self,
         key: &UserKey,
@@ -135,7 +138,7 @@ impl<S: Sql> Registry<S> {
                 (None, erased) => return Ok(device_list::without_user(erased)),
             },
         };
-        // One extra row shows whether there are more.
+        // Fetch one extra row to detect whether there are more.
         let of_user = [blob(&user), Value::from(LISTED_DEVICES_MAX + 1)];
         let list = DeviceList::new(
             self.devices(
@@ -159,7 +162,8 @@ impl<S: Sql> Registry<S> {
         )
     }
 
-    /// The retired devices whose proofs an isolate may still have in its cache, latest first.
+    /// Returns the retired devices whose proofs may still be cached in a Worker isolate, most recently
+    /// retired first.
     pub(crate) fn recently_retired(&self, now_ns: u64) -> Result<Vec<AgentId>, Failure> {
         let since_ms = milliseconds(now_ns).saturating_sub(RECENTLY_RETIRED_MS);
         let devices = self.devices(
@@ -178,7 +182,8 @@ impl<S: Sql> Registry<S> {
         Ok(self.devices("agent_name = ?", &[name.as_str().into()])?.pop())
     }
 
-    /// `None` if `name` is no device, or its user was erased.
+    /// Returns the user who owns the device `name`, or `None` if `name` is not a device or its user has been
+    /// erased.
     pub(crate) fn owner_of(&self, name: &AgentName) -> Result<Option<UserId>, Failure> {
         let statement = "SELECT user_id FROM device WHERE agent_name = ? AND user_id != x''";
         let rows = self.sql.query(statement, &[name.as_str().into()])?;
@@ -215,7 +220,8 @@ impl<S: Sql> Registry<S> {
     }
 }
 
-/// The time to store for an opening. It is after the `last` one, even if the clock stands still or was set back.
+/// Returns the time to record when a device is opened. It is always later than that of the `last` opened
+/// device, even if the clock has stalled or moved backwards.
 fn opening_ms(last: Option<&StoredDevice>, now_ms: u64) -> u64 {
     last.map_or(now_ms, |last| now_ms.max(last.opened_ms + 1))
 }

@@ -1,6 +1,6 @@
-//! Looks up and lists agent cards. Any caller may read them, and must verify them itself.
-//! The cards of suspended names are left out. Devices are not listed: their names lead to user ids, which may be mail
-//! addresses.
+//! Looks up and lists agent cards. Any caller may read them, and is expected to verify them. Cards with a
+//! suspended name are omitted. Devices are not listed, because their names can be resolved to user ids, which
+//! may be email addresses.
 
 use crate::{Registry, failure::Failure, request::LookupKey};
 use conclave_crypto::AgentId;
@@ -8,10 +8,11 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::registry::v1::{ListResponse, LookupResponse};
 use conclave_sql::{Sql, SqlError, Value};
 
-/// Cards on one page of a list.
+/// The maximum number of agent cards per page of a List response.
 pub const LIST_PAGE_LENGTH: usize = 100;
 
-/// The agents that are listed. With this index, a page costs the same however many devices there are.
+/// A partial index of the agents that appear in List responses. It excludes devices, so the cost of a page
+/// does not depend on how many there are.
 pub(crate) const LISTED: &str =
     "CREATE INDEX agent_listed ON agent (agent_id) WHERE agent_name NOT GLOB 'u-*'";
 
@@ -29,8 +30,8 @@ impl<S: Sql> Registry<S> {
     }
 
     pub(crate) fn list(&self, after: Option<AgentId>) -> Result<ListResponse, Status> {
-        // Read one extra row to see whether there is a next page. Blobs sort bytewise, so an empty `after` sorts before
-        // every id.
+        // Read one extra row to see whether there is a next page. Blobs sort bytewise, so an empty `after`
+        // sorts before every id.
         let limit = u32::try_from(LIST_PAGE_LENGTH + 1).unwrap_or(u32::MAX);
         let after = after.map_or(Vec::new(), |id| id.as_bytes().to_vec());
         let mut cards = self.cards(
@@ -54,7 +55,7 @@ impl<S: Sql> Registry<S> {
         read().map_err(|error| Failure::from(error).into())
     }
 
-    /// The number of registered agents, suspended ones included.
+    /// Returns the number of registered agents, including suspended ones.
     ///
     /// # Errors
     /// `INTERNAL` if storage fails.

@@ -1,6 +1,7 @@
-//! Erases a user: retires all devices, and then removes the id from every row.
+//! Erases a user: retires all of their devices, then removes the user id from every row.
 //!
-//! The devices' cards and rows stay, so that they remain retired. A card has only a hash of the id.
+//! The devices' agent cards and rows are kept, so that the devices remain retired. A card contains only a
+//! hash of the user id.
 
 use conclave_crypto::{AgentName, UserId};
 use conclave_grpc_web::Status;
@@ -9,7 +10,7 @@ use conclave_sql::{Sql, Value};
 
 use crate::{Registry, device_list::LISTED_DEVICES_MAX, devices::blob, failure::Failure, milliseconds};
 
-/// One page of the names of a user's devices, in alphabetical order.
+/// One page of a user's device names, in alphabetical order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DevicePage {
     /// At most [`LISTED_DEVICES_MAX`] names.
@@ -18,17 +19,18 @@ pub struct DevicePage {
     pub next: Option<String>,
 }
 
-/// What one erasure has changed.
+/// The result of erasing a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Erased {
-    /// How many devices have lost their user's id.
+    /// The number of devices from which the user id was removed.
     pub devices: u64,
-    /// Whether the user was suspended. A suspension has the id, so it has ended.
+    /// Whether the user was suspended. Erasure lifts the suspension, because its row contains the user id.
     pub was_suspended: bool,
 }
 
 impl<S: Sql> Registry<S> {
-    /// Retires all devices of `user` for ever. Lists them from `after` on, including those that were retired before.
+    /// Permanently retires all of the user's devices, and returns the page of device names that follows
+    /// `after`, including devices that were already retired.
     ///
     /// # Errors
     /// `INTERNAL` if storage fails.
@@ -43,7 +45,7 @@ impl<S: Sql> Registry<S> {
                 "UPDATE device SET retired_ms = ? WHERE user_id = ? AND retired_ms IS NULL",
                 &[Value::integer(milliseconds(now_ns))?, blob(user)],
             )?;
-            // One extra row shows whether there are more.
+            // Fetch one extra row to detect whether there are more.
             let rows = self.sql.query(
                 "SELECT agent_name FROM device INDEXED BY device_by_user
                  WHERE user_id = ? AND agent_name > ? ORDER BY agent_name LIMIT ?",
@@ -64,21 +66,24 @@ impl<S: Sql> Registry<S> {
 
     /// Removes the id of `user` from every row. The same id can register new devices afterwards.
     ///
-    /// `listed` is the number of devices that the caller got from [`Self::retire_user`].
+    /// `listed` is the number of devices that [`Self::retire_user`] returned to the caller.
     ///
     /// # Errors
-    /// `FAILED_PRECONDITION` if the user has a device that is not retired or not listed, and `INTERNAL` if storage fails.
+    /// `FAILED_PRECONDITION` if the user has a device that is not retired or was not listed, and `INTERNAL`
+    /// if storage fails.
     pub fn erase_user(&self, user: &UserId, listed: u32) -> Result<Erased, Status> {
         let id = [blob(user)];
         let caller = CallerId::user(user);
         self.write(|| {
-            // Retiring it here would hide it from the caller, who must erase its conversations too.
+            // Fail instead of retiring the device here, which would hide it from the caller, who must also
+            // erase its conversations.
             if self.exists("SELECT 1 FROM device WHERE user_id = ? AND retired_ms IS NULL LIMIT 1", &id)? {
                 return Err(Failure(Status::failed_precondition(
                     "the user has a device that is not retired; end the user's login, and erase the user again",
                 )));
             }
-            // The user can add a device and retire it herself, between the caller's two calls.
+            // The user may have added a device and retired it between the calls to `retire_user` and
+            // `erase_user`.
             if self.exists("SELECT 1 FROM device WHERE user_id = ? LIMIT 1 OFFSET ?", &[blob(user), listed.into()])? {
                 return Err(Failure(Status::failed_precondition(
                     "the user has added a device meanwhile; end the user's login, and erase the user again",

@@ -1,9 +1,9 @@
-//! The error type inside the Registry, which lets `?` turn a storage error into a status.
+//! The Registry's internal error type, which lets `?` convert a storage error into a status.
 
 use conclave_grpc_web::Status;
 use conclave_sql::SqlError;
 
-/// Why an operation failed. Its transaction is rolled back.
+/// The error of a failed Registry operation. Returning it rolls back the transaction.
 #[derive(Debug)]
 pub(crate) struct Failure(pub(crate) Status);
 

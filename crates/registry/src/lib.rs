@@ -1,26 +1,27 @@
 #![forbid(unsafe_code)]
-//! The Registry of agents: records who owns each name and key, and signs their cards.
+//! The Registry of agents: records who owns each name and key, and signs their agent cards.
 //!
-//! It serves `conclave.registry.v1`; start at `Registry::handle`. State is stored through [`conclave_sql::Sql`], and
-//! the caller supplies time, randomness and transport. One `Registry` is the only writer of its database.
+//! It serves `conclave.registry.v1`; start at `Registry::handle`. State is stored through
+//! [`conclave_sql::Sql`], and the caller supplies time, randomness and transport. A `Registry` must be the
+//! only writer of its database.
 //!
 //! | module | purpose |
 //! | - | - |
 //! | [`configuration`] | the operator's settings |
 //! | `storage` | creates or migrates the tables, and checks their signer and version |
 //! | `request` | parses and validates requests |
-//! | `registration` | assigns names and keys, and issues cards |
-//! | `devices`, `device_list` | store the devices of users, and decide which are active |
-//! | `readmission` | takes back the card of a device that a restore has lost |
+//! | `registration` | assigns names and keys, and issues agent cards |
+//! | `devices`, `device_list` | store users' devices, and decide which are active |
+//! | `readmission` | restores the agent card of a device that is missing from a backup |
 //! | `erasure` | removes a user's id |
-//! | `name_token`, `rate` | one-time tokens, and the registration rate of each caller |
+//! | `name_token`, `rate` | one-time tokens, and the registration rate limit per caller |
 //! | `suspension`, `callers` | suspend names and callers |
-//! | `rotation` | rotates the key that signs cards |
-//! | `directory` | looks up and lists cards |
-//! | `timestamp` | signs a hash with the Registry's clock and the states of its signers |
+//! | `rotation` | rotates the key that signs agent cards |
+//! | `directory` | looks up and lists agent cards |
+//! | `timestamp` | signs a hash together with the current time and the states of agents |
 //! | `access` | tells the Worker which keys and callers to accept |
 //!
-//! A name or key is assigned permanently: a card never expires and never changes.
+//! Names and keys are assigned permanently: an agent card never expires or changes.
 
 mod access;
 mod callers;
@@ -82,7 +83,7 @@ const fn milliseconds(nanoseconds: u64) -> u64 {
     nanoseconds / 1_000_000
 }
 
-/// A Registry over its database.
+/// The Registry of agent names and keys, backed by an SQL database.
 #[derive(Debug)]
 pub struct Registry<S> {
     sql: S,
@@ -92,13 +93,14 @@ pub struct Registry<S> {
 }
 
 impl<S: Sql> Registry<S> {
-    /// Opens the Registry in `sql`, and creates it if the database is empty.
+    /// Opens the Registry in `sql`, creating it if the database is empty.
     ///
-    /// Without a configured seed, a new Registry generates one from `randomness` and stores it.
+    /// If no seed is configured, a new Registry generates one from `randomness` and stores it.
     ///
     /// # Errors
-    /// Fails without writing if a required seed is missing, the storage has another signer or wire version or a later
-    /// schema, the storage is empty although a key is pinned, or SQL fails.
+    /// Fails without writing anything if a required seed is missing, if the database has a different signer
+    /// or wire version or a newer schema, if it is empty although a key is pinned, or if an SQL statement
+    /// fails.
     pub fn open(
         sql: S,
         configuration: RegistryConfiguration,
@@ -107,11 +109,11 @@ impl<S: Sql> Registry<S> {
         Self::open_speaking(sql, configuration, WIRE_VERSION, randomness)
     }
 
-    /// As [`Registry::open`], issuing cards in another wire version.
+    /// Like [`Registry::open`], but issues agent cards in the given `wire_version`.
     ///
     /// # Errors
     ///
-    /// As [`Registry::open`].
+    /// Same as [`Registry::open`].
     pub fn open_speaking(
         sql: S,
         configuration: RegistryConfiguration,
@@ -127,41 +129,49 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// The first key, which clients pin.
+    /// Returns the Registry's first public key, which clients pin.
     pub fn signer(&self) -> PublicKey {
         self.signers.borrow().keys.first()
     }
 
-    /// The first key and its successors. Every card is signed with one of them.
+    /// Returns the Registry's first public key and its successors. Every agent card is signed with one of
+    /// them.
     pub fn keys(&self) -> RegistryKeys {
         self.signers.borrow().keys.clone()
     }
 
-    /// Whether the configuration names the first key, so that a loss of the storage would not start a new Registry.
+    /// Returns whether the configuration pins the Registry's first key, which prevents a new Registry from
+    /// being created if the database is lost.
     pub fn is_pinned(&self) -> bool {
         self.configuration.pinned_key.is_some()
     }
 
-    /// The newest key, if its seed is configured. A copy of the database cannot be opened without that seed.
+    /// Returns the Registry's newest key if its seed comes from the configuration. A copy of the database
+    /// cannot be opened without that seed.
     pub fn configured_key(&self) -> Option<PublicKey> {
         let newest = self.keys().newest();
         self.configuration.keys().find(|key| *key == newest)
     }
 
-    /// Rows written since the database was opened.
+    /// Returns the number of rows written since the database was opened.
     pub fn rows_written(&self) -> u64 {
         self.sql.rows_written()
     }
 
-    /// Handles the RPC at `path`, `/conclave.registry.v1.RegistryService/…`. `now_ns` is the time in nanoseconds since
-    /// the Unix epoch; `randomness` generates agent ids. The request of Register is wrapped in a `RegisterCall`,
-    /// and those about users in a `UserCall`.
+    /// Handles the RPC at `path`, `/conclave.registry.v1.RegistryService/…`. `now_ns` is the time in
+    /// nanoseconds since the Unix epoch, and `randomness` is used to generate agent ids. A Register request
+    /// must be wrapped in a `RegisterCall`, and requests about users in a `UserCall`.
     ///
     /// # Errors
-    /// `UNIMPLEMENTED` for an unknown path or an unknown field of such a wrapper, `INVALID_ARGUMENT` for a malformed
-    /// request, `UNAUTHENTICATED` for a registration without a valid proof or admission token, `RESOURCE_EXHAUSTED` beyond the
-    /// registration rate, and `INTERNAL` if storage fails. A change to a device is `UNAUTHENTICATED` without a user, and
-    /// `NOT_FOUND` unless it is that user's. Nothing is stored after an error.
+    /// Nothing is stored if the call fails.
+    ///
+    /// - `UNIMPLEMENTED` for an unknown path, or an unknown field in one of those wrappers.
+    /// - `INVALID_ARGUMENT` for a malformed request.
+    /// - `UNAUTHENTICATED` for a registration without a valid proof or admission token, or a change to a
+    ///   device without a logged-in user.
+    /// - `NOT_FOUND` for a change to a device that does not belong to that user.
+    /// - `RESOURCE_EXHAUSTED` if the registration rate limit is exceeded.
+    /// - `INTERNAL` if storage fails.
     pub fn handle(
         &self,
         path: &str,

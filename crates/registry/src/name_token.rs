@@ -8,14 +8,16 @@ use conclave_grpc_web::Status;
 use conclave_sql::{Sql, Value};
 use sha2::{Digest, Sha256};
 
-/// The usual lifetime of a one-time token, in seconds: a week.
+/// The default lifetime of a one-time token, in seconds: a week.
 pub const TOKEN_LIFETIME_SECONDS_DEFAULT: u32 = 7 * 86_400;
 
 impl<S: Sql> Registry<S> {
-    /// Creates the one-time token for `name`, which may be reserved. An earlier token for the name stops working.
+    /// Creates a one-time token for registering `name`, which can be a reserved name. Any earlier token for
+    /// the name is invalidated.
     ///
     /// # Errors
-    /// `FAILED_PRECONDITION` if the name is registered or begins like that of a device, and `INTERNAL` if storage fails.
+    /// `FAILED_PRECONDITION` if the name is already registered or starts with the prefix for device names,
+    /// and `INTERNAL` if storage fails.
     pub fn issue_token(
         &self,
         name: &AgentName,
@@ -45,7 +47,7 @@ impl<S: Sql> Registry<S> {
         Ok(token)
     }
 
-    /// Whether the attempt has the valid one-time token for its name.
+    /// Returns whether the registration attempt carries a valid one-time token for the requested name.
     pub(crate) fn has_name_token(&self, attempt: &RegistrationAttempt, now_ns: u64) -> Result<bool, Failure> {
         let Some(token) = &attempt.admission_token else {
             return Ok(false);
@@ -60,7 +62,8 @@ impl<S: Sql> Registry<S> {
         )
     }
 
-    /// Whether somebody holds a valid one-time token for `name`. Nobody else may take the name meanwhile.
+    /// Returns whether an unexpired one-time token exists for `name`, which reserves the name for the token's
+    /// holder.
     pub(crate) fn is_promised(&self, name: &AgentName, now_ns: u64) -> Result<bool, Failure> {
         self.exists(
             "SELECT 1 FROM name_token WHERE agent_name = ? AND expires_seconds > ?",

@@ -1,5 +1,5 @@
-//! Limits how many names each caller registers. The token buckets are stored, because an idle Registry loses its
-//! memory.
+//! Rate-limits registrations per caller. The token buckets are persisted, because an idle Registry is evicted
+//! from memory.
 //!
 //! Only a successful registration writes a row, so there are never more rows than agents.
 
@@ -7,14 +7,16 @@ use crate::{Registry, failure::Failure};
 use conclave_limits::{Rates, TokenBucket, rate_limited};
 use conclave_sql::Sql;
 
-/// The category in the status of a refused registration.
+/// The category reported in the status of a rate-limited registration.
 const CATEGORY: &str = "register";
 
-/// The column `earned`. For each rate, the time at which the caller's bucket is full: nanoseconds, 8 bytes, big-endian.
+/// A caller's token buckets, as stored in the `earned` column. For each rate, it holds the time at which the
+/// bucket is full again, as 8 big-endian bytes of nanoseconds.
 pub(crate) struct Charge(Vec<u8>);
 
 impl<S: Sql> Registry<S> {
-    /// Fails if `caller` must wait. Otherwise returns the state to store after one more registration, if it is counted.
+    /// Checks the caller's registration rate limit, failing if it is exceeded. Returns the bucket state to
+    /// store if the registration succeeds, or `None` if no limit applies.
     pub(crate) fn check_rate(&self, caller: &str, now_ns: u64) -> Result<Option<Charge>, Failure> {
         let rates = self.configuration.rate;
         if caller.is_empty() || rates == Rates::UNLIMITED {

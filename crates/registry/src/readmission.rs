@@ -1,6 +1,8 @@
-//! Takes back the card of a device that registered after the backup from which the Registry was restored.
+//! Readmits a device that the Registry lost in a restore because it registered after the backup was taken.
+//! The device presents its original agent card.
 //!
-//! No card is signed, and no registration is charged: each card was charged when it was issued, and is stored only once.
+//! No new card is signed and the rate limit is not charged: each card was already charged when it was issued,
+//! and can only be stored once.
 
 use conclave_crypto::{AgentCard, AgentId, EncodedAgentCard, UserId, WireVersions};
 use conclave_grpc_web::Status;
@@ -10,8 +12,9 @@ use conclave_sql::Sql;
 use crate::{Registry, failure::Failure};
 
 impl<S: Sql> Registry<S> {
-    /// Stores `card` again as a device of `user`, with the date that it has. The Worker has verified the login of `user`,
-    /// and the proof of `agent` that contained the card. The caller runs this in a transaction.
+    /// Stores `card` again as a device of `user`, keeping its original issue date. The Worker must already
+    /// have verified the user's login and the proof from `agent` that contained the card. Must be called
+    /// inside a transaction.
     pub(crate) fn readmit(
         &self,
         card: &EncodedAgentCard,
@@ -28,8 +31,8 @@ impl<S: Sql> Registry<S> {
                     "this Registry has not issued the card to a device of the calling user",
                 ))
             })?;
-        // The device of an erased user ends here too, because its card stays. No retry can succeed, so the device must show
-        // that it has ended.
+        // An erased user's device also takes this path, because its card is kept. Retrying can never succeed,
+        // so tell the device that it is retired.
         if self.is_in_use(&card)? {
             return Err(Failure(device_retired()));
         }
@@ -43,7 +46,7 @@ impl<S: Sql> Registry<S> {
         self.add_device(&card, user, issued_seconds * 1_000, now_ns)
     }
 
-    /// Whether a stored card has the id, the name or the key of `card`.
+    /// Returns whether a stored agent card already has the same id, name or key as `card`.
     fn is_in_use(&self, card: &AgentCard) -> Result<bool, Failure> {
         self.exists(
             "SELECT 1 FROM agent WHERE agent_id = ? OR agent_name = ? OR key_thumbprint = ?",

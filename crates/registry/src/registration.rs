@@ -1,7 +1,8 @@
 //! Registers an agent's name and key, in one transaction.
 //!
-//! An attempt is identified by its key and operation id. A retry of a successful attempt gets the same card, or a
-//! conflict if its content differs. Refusals are not stored, so a refused caller cannot fill the storage.
+//! An attempt is identified by its key and operation id. Retrying a successful attempt returns the same agent
+//! card, or a conflict if the content differs. Refusals are not stored, so a rejected caller cannot fill the
+//! database.
 
 use crate::{NamePolicy, Registry, failure::Failure, milliseconds, request::RegistrationAttempt, seconds};
 use conclave_crypto::{
@@ -17,12 +18,13 @@ use conclave_proto::conclave::registry::v1::register_response::{Refusal, Result 
 use conclave_sql::{Sql, Value};
 use sha2::{Digest, Sha256};
 
-/// How many random agent ids a registration tries before it fails. An id has 16 bytes, so collisions mean that the
-/// random source is broken.
+/// How many random agent ids a registration tries before it fails. An id has 16 bytes, so collisions mean
+/// that the random source is broken.
 pub const MINT_ATTEMPTS_MAX: usize = 8;
 
 impl<S: Sql> Registry<S> {
-    /// Decides an attempt. The caller runs this in a transaction.
+    /// Processes a registration attempt, and returns either the agent card or a refusal. Must be called
+    /// inside a transaction.
     pub(crate) fn register(
         &self,
         attempt: &RegistrationAttempt,
@@ -34,7 +36,7 @@ impl<S: Sql> Registry<S> {
         let is_granted = attempt.is_vouched_for() || self.has_name_token(attempt, now_ns)?;
         // A retry needs no permission, because the first attempt may have used up its token.
         let is_permitted = stored.is_some() || is_granted;
-        // Before the signature check, so that a flood is cheap to refuse.
+        // Check the rate limit before the signature, so that a flood is cheap to reject.
         let charge = if is_permitted {
             None
         } else {
@@ -44,7 +46,7 @@ impl<S: Sql> Registry<S> {
         let is_admitted = is_permitted
             || attempt.device_owner().is_some()
             || shared_token.is_none_or(|token| token.admits(attempt.admission_token.as_deref()));
-        // Both failures give the same error, so that a caller cannot tell which check failed.
+        // Both failures return the same error, so that a caller cannot tell which check failed.
         if !(request.is_proven_by(&attempt.proof) && is_admitted) {
             return Err(Failure(Status::unauthenticated(
                 "the proof of possession or the admission token is wrong",
@@ -67,8 +69,8 @@ impl<S: Sql> Registry<S> {
         Ok(Answer::AgentCard(card.into()))
     }
 
-    /// Returns the first reason to refuse a new attempt. `is_granted` means that the operator or the app has given the caller
-    /// this name.
+    /// Returns the first reason to refuse a new registration attempt, if any. `is_granted` is whether the
+    /// operator or the app has granted the requested name to the caller.
     fn refusal(
         &self,
         attempt: &RegistrationAttempt,
@@ -119,7 +121,8 @@ impl<S: Sql> Registry<S> {
         )
     }
 
-    /// Signs and stores a card, and returns its canonical bytes. With an `owner`, it is the card of a device.
+    /// Signs and stores a new agent card, and returns its canonical bytes. If `owner` is given, the agent is
+    /// registered as a device of that user.
     fn issue(
         &self,
         request: &RegistrationRequest,
@@ -164,7 +167,7 @@ impl<S: Sql> Registry<S> {
         Ok(card.encoded().to_canonical_bytes())
     }
 
-    /// Gives the card's id, name and key to its agent, for ever.
+    /// Stores an agent card, which permanently assigns its id, name and key.
     pub(crate) fn store_card(&self, card: &AgentCard) -> Result<(), Failure> {
         Ok(self.sql.execute(
             "INSERT INTO agent (agent_id, agent_name, key_thumbprint, card) VALUES (?, ?, ?, ?)",
@@ -177,7 +180,8 @@ impl<S: Sql> Registry<S> {
         )?)
     }
 
-    /// Returns the card that this operation got, if any, or a conflict if the request has changed.
+    /// Returns the response for a retry of a successful registration: the original agent card, or a conflict
+    /// if the request has changed. Returns `None` if the operation has not succeeded before.
     fn stored_answer(&self, request: &RegistrationRequest) -> Result<Option<Answer>, Failure> {
         let rows = self.sql.query(
             "SELECT operation.request_hash, agent.card
@@ -211,18 +215,19 @@ impl<S: Sql> Registry<S> {
     }
 }
 
-/// Whether only the Registry may choose `name`.
+/// Returns whether `name` has the prefix reserved for devices, whose names only the Registry may choose.
 pub(crate) fn is_for_devices(name: &AgentName) -> bool {
     name.as_str().starts_with(DEVICE_NAME_PREFIX)
 }
 
-/// Whether the request names a principal that is not the caller's to name. Without users, a principal means nothing.
+/// Returns whether the request claims a principal id that does not belong to the caller. Always `false` in a
+/// deployment without users, where principals have no meaning.
 fn has_foreign_principal(attempt: &RegistrationAttempt) -> bool {
     let asked = attempt.request.principal_id;
     let own = attempt.device_owner().map(UserId::principal_id);
     match attempt.login {
         Login::NotOffered => false,
-        // The lack of a login is the better reason to give.
+        // Let the request be refused for its missing login instead, which is the more helpful reason.
         Login::Absent | Login::Program(_) if attempt.is_for_device() => false,
         _ => asked != PRINCIPAL_ID_DEFAULT && Some(asked) != own,
     }

@@ -21,7 +21,8 @@ use conclave_proto::{
 use prost::Message;
 use std::{fmt::Display, str::FromStr};
 
-/// The longest encoded request, in bytes. A registration with every field at its longest takes about 900.
+/// The maximum size of an encoded request, in bytes. A registration with every field at its maximum length
+/// takes about 900.
 pub const REQUEST_BYTES_MAX: usize = 4_096;
 
 /// A parsed registration whose proof and admission token are not yet checked.
@@ -29,7 +30,7 @@ pub(crate) struct RegistrationAttempt {
     pub(crate) request: RegistrationRequest,
     pub(crate) proof: Signature,
     pub(crate) admission_token: Option<String>,
-    /// The text form of the caller whose rate is charged.
+    /// The id, in text form, of the caller whose rate limit is charged, or empty to charge no one.
     pub(crate) caller: String,
     /// The string claims of the caller's verified token.
     pub(crate) claims: Vec<Claim>,
@@ -38,22 +39,24 @@ pub(crate) struct RegistrationAttempt {
 }
 
 impl RegistrationAttempt {
-    /// Whether the request asks for a new device, and leaves the name to the Registry.
+    /// Returns whether the request registers a new device, whose name the Registry chooses.
     pub(crate) fn is_for_device(&self) -> bool {
         self.request.agent_name == new_device_name()
     }
 
-    /// The user who would get a new device.
+    /// Returns the user who would own the new device, or `None` unless this is a device registration by a
+    /// logged-in user.
     pub(crate) fn device_owner(&self) -> Option<&UserId> {
         self.login.user().filter(|_| self.is_for_device())
     }
 
-    /// Whether the app vouches for the caller under exactly the requested name.
+    /// Returns whether the app has authenticated the caller as a program with exactly the requested name.
     pub(crate) fn is_vouched_for(&self) -> bool {
         matches!(&self.login, Login::Program(name) if *name == self.request.agent_name)
     }
 
-    /// Whether the claim `name` is exactly the requested name. Any normalising would let two users claim one name.
+    /// Returns whether the token claim called `name` exactly equals the requested agent name. Normalising the
+    /// value would let two users claim the same name.
     pub(crate) fn is_claimed_by(&self, name: &str) -> bool {
         self.claims
             .iter()
@@ -66,17 +69,17 @@ pub(crate) enum LookupKey {
     AgentName(AgentName),
 }
 
-/// Names a user, directly or by one of its devices.
+/// The key for looking up a user: either the user id or the name of one of their devices.
 pub(crate) enum UserKey {
     UserId(UserId),
     Device(AgentName),
 }
 
-/// What the Worker has verified about the sender of a request about users.
+/// The identity that the Worker has verified for the sender of a user-related request.
 pub(crate) struct Sender {
     pub(crate) user: Option<UserId>,
     agent: Option<AgentId>,
-    /// The card in the agent's proof.
+    /// The agent card included in the sender's proof.
     pub(crate) card: Option<EncodedAgentCard>,
 }
 
@@ -105,7 +108,8 @@ pub(crate) fn decode<R: Rpc>(bytes: &[u8]) -> Result<R::Request, Status> {
         .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))
 }
 
-/// Decodes what the Worker says about a caller. A newer Worker may say more, and that must not be skipped.
+/// Decodes the wrapper in which the Worker passes a request and the caller's identity. Unknown fields are
+/// rejected, because information added by a newer Worker must not be silently ignored.
 fn decode_call<T: Message + Default>(bytes: &[u8]) -> Result<T, Status> {
     let call = T::decode(bytes).map_err(|error| invalid("the call", error))?;
     if call.encoded_len() < bytes.len() {

@@ -1,4 +1,5 @@
-//! Rotates the key that signs cards. The new key is published at once, and starts signing after a notice period.
+//! Rotates the key that signs agent cards. The new key is published immediately, and starts signing after a
+//! notice period.
 
 use crate::{NANOSECONDS_PER_SECOND, Registry, RegistryConfiguration, RegistryOpenError, seconds};
 use conclave_crypto::{
@@ -9,12 +10,12 @@ use conclave_crypto::{
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql, Value};
 
-/// The result of a rotation.
+/// The result of rotating the Registry's signing key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rotated {
     /// The new key.
     pub key: PublicKey,
-    /// When it starts signing cards, in nanoseconds since the Unix epoch.
+    /// When the new key starts signing agent cards, in nanoseconds since the Unix epoch.
     pub signs_from_ns: u64,
 }
 
@@ -23,13 +24,13 @@ pub struct Rotated {
 pub(crate) struct Signers {
     pub(crate) keys: RegistryKeys,
     newest: AgentKey,
-    /// The key before the newest, and when it stops signing, in seconds since the Unix epoch.
+    /// The previous signing key, and the time at which it stops signing, in seconds since the Unix epoch.
     retiring: Option<(AgentKey, u64)>,
 }
 
 impl Signers {
-    /// Reads the rotations, and finds the private keys among the stored and configured seeds. `first_thumbprint` is the
-    /// thumbprint URI that the storage was created with.
+    /// Loads the chain of key rotations, and finds the private keys among the stored and configured seeds.
+    /// `first_thumbprint` is the thumbprint URI of the key that the database was created with.
     pub(crate) fn load(
         sql: &impl Sql,
         first_thumbprint: &str,
@@ -89,20 +90,22 @@ impl Signers {
         })
     }
 
-    /// The key that signs new cards.
+    /// Returns the key that currently signs new agent cards.
     pub(crate) fn signing(&self) -> &AgentKey {
         self.retiring.as_ref().map_or(&self.newest, |(key, _)| key)
     }
 }
 
 impl<S: Sql> Registry<S> {
-    /// Signs a new key with the present one. The new key signs cards after `notice_seconds`.
+    /// Rotates the signing key by signing a new key with the current one. The new key starts signing agent
+    /// cards after `notice_seconds`.
     ///
-    /// The new key comes from the configured next seed. A Registry with no configured seed generates and stores one.
+    /// The new key is derived from the configured next seed. If no seed is configured at all, the Registry
+    /// generates one and stores it.
     ///
     /// # Errors
-    /// `FAILED_PRECONDITION` during the notice of another rotation, if an unused next seed is needed, or after
-    /// `ROTATIONS_MAX` rotations. `INTERNAL` if storage fails.
+    /// `FAILED_PRECONDITION` during the notice period of an earlier rotation, if the next seed is required
+    /// but missing or already used, or after `ROTATIONS_MAX` rotations. `INTERNAL` if storage fails.
     pub fn rotate(
         &self,
         notice_seconds: u32,
@@ -161,7 +164,7 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// Deletes the old private key if the notice is over.
+    /// Deletes the previous private key once the rotation's notice period has ended.
     pub(crate) fn retire_old_key(&self, now_ns: u64) -> Result<(), Status> {
         let mut signers = self.signers.borrow_mut();
         if matches!(signers.retiring, Some((_, until)) if until <= seconds(now_ns)) {

@@ -1,9 +1,10 @@
 //! Creates or migrates the Registry's tables, and checks that an existing database matches the configuration.
 //!
-//! A database is bound to one signer and one wire version when it is created. Clients pin that signer, so only a signed
-//! rotation can bring in another key.
+//! A database is bound to one signer and one wire version when it is created. Clients pin that signer, so
+//! only a signed rotation can introduce another key.
 //!
-//! An empty database is new, or it has lost its data. Only the configuration can tell which: with a pinned key, it is lost.
+//! An empty database is either new or has lost its data, and only the configuration can tell which: if a key
+//! is pinned, the data is considered lost.
 
 use crate::{RegistryConfiguration, rotation::Signers};
 use conclave_crypto::{AgentKey, Randomness, WireVersion, randomness::random_array};
@@ -16,8 +17,9 @@ pub const SCHEMA: Schema = Schema {
     migrations: &[],
 };
 
-/// `foundation` has one row; a `seed` is NULL if it is configured or retired. `agent` has one permanent row per
-/// agent. `operation` has one row per successful attempt.
+/// The statements that create the Registry's tables. `foundation` has a single row. A `seed` column is NULL
+/// if the seed comes from the configuration or its key is retired. `agent` has one permanent row per agent,
+/// and `operation` has one row per successful registration.
 const TABLES: &[&str] = &[
     "CREATE TABLE foundation (
         id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -62,55 +64,55 @@ const TABLES: &[&str] = &[
     ) WITHOUT ROWID",
 ];
 
-/// Why a Registry does not open.
+/// Why a Registry failed to open.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegistryOpenError {
-    /// The storage is empty, although a key is pinned.
+    /// The database is empty although a key is pinned, so its data must have been lost.
     #[error(
         "the storage is empty, but CONCLAVE_REGISTRY_KEY is set. Restore a backup. Only for a new deployment, leave that variable empty"
     )]
     Lost,
-    /// The storage's first key is not the pinned one.
+    /// The database's first key differs from the pinned key.
     #[error(
         "the storage has the key {stored}, but CONCLAVE_REGISTRY_KEY is {pinned}. Restore a backup, or correct that variable"
     )]
     PinMismatch {
-        /// The thumbprint URI of the storage's first key.
+        /// The thumbprint URI of the database's first key.
         stored: String,
-        /// The thumbprint URI in the configuration.
+        /// The thumbprint URI pinned in the configuration.
         pinned: String,
     },
-    /// The storage was created with another signer.
+    /// The configured seed does not match any of the database's signing keys.
     #[error(
         "the storage belongs to the signer {stored}, but the configured seed is that of {configured}. Put the old seed back; \
          docs/names.md explains how to rotate the key"
     )]
     SignerMismatch {
-        /// The thumbprint URI of the storage's newest signer.
+        /// The thumbprint URI of the database's newest signing key.
         stored: String,
-        /// The thumbprint URI of the configured seed.
+        /// The thumbprint URI of the configured seed's key.
         configured: String,
     },
-    /// The storage was created with a configured seed, but no seed is configured now.
+    /// The seed of the database's newest signing key is neither stored nor configured.
     #[error("the storage belongs to the signer {stored}, whose seed has to be configured")]
     SeedMissing {
-        /// The thumbprint URI of the storage's newest signer.
+        /// The thumbprint URI of the database's newest signing key.
         stored: String,
     },
-    /// The storage was created for another wire version.
+    /// The database was created for a different wire version.
     #[error(
         "the storage belongs to wire version {stored}, not to {configured}; a new one needs a new Registry"
     )]
     WireVersionMismatch {
-        /// The version of the cards in the storage.
+        /// The wire version of the agent cards in the database.
         stored: String,
-        /// The version this Registry issues.
+        /// The wire version in which this Registry issues agent cards.
         configured: WireVersion,
     },
     /// The tables are too old or too new for this release, or a migration failed.
     #[error("the storage cannot be migrated: {0}")]
     Migration(#[from] MigrationError),
-    /// A stored rotation is damaged.
+    /// A stored key rotation is corrupt.
     #[error("a stored key rotation does not verify")]
     BrokenRotation,
     /// The database failed.
@@ -119,7 +121,8 @@ pub enum RegistryOpenError {
 }
 
 impl RegistryOpenError {
-    /// The cause and its remedy, without any key or stored value. So any caller may see it.
+    /// Returns the cause and its remedy. The text contains no keys or stored values, so it is safe to show to
+    /// any caller.
     #[must_use]
     pub const fn summary(&self) -> &'static str {
         match self {
@@ -150,8 +153,8 @@ impl RegistryOpenError {
     }
 }
 
-/// Creates or migrates the storage, and checks that it matches the configuration. Returns the signing keys.
-/// All is one transaction, so a storage that does not open is not migrated either.
+/// Creates or migrates the database, checks that it matches the configuration, and returns the signing keys.
+/// Runs in a single transaction, so the migration is rolled back if opening fails.
 pub(crate) fn open<S: Sql>(
     sql: &S,
     configuration: &RegistryConfiguration,
@@ -164,7 +167,8 @@ pub(crate) fn open<S: Sql>(
         let foundation = sql.query("SELECT wire_version, signer FROM foundation", &[])?;
         let first_thumbprint = match foundation.first() {
             Some(foundation) => check(foundation, wire_version)?,
-            // Also with a seed: a new Registry would give away every name, and take back every retired device.
+            // Fail even if a seed is configured: a new Registry would make every name available again and
+            // readmit every retired device.
             None if configuration.pinned_key.is_some() => return Err(RegistryOpenError::Lost),
             None => create(sql, configuration.signing_seed, wire_version, randomness)?,
         };
@@ -178,7 +182,8 @@ pub(crate) fn open<S: Sql>(
     })
 }
 
-/// A Registry that has recorded no version would be taken for an empty database.
+/// Rejects a Registry database that has no recorded schema version, which would otherwise be mistaken for an
+/// empty one.
 fn refuse_unversioned(sql: &impl Sql) -> Result<(), MigrationError> {
     let tables = "SELECT name FROM sqlite_master WHERE name IN ('foundation', 'migration')";
     match sql.query(tables, &[])?.as_slice() {
@@ -190,7 +195,8 @@ fn refuse_unversioned(sql: &impl Sql) -> Result<(), MigrationError> {
     }
 }
 
-/// Returns the thumbprint URI of the first key.
+/// Checks that the `foundation` row has the expected wire version, and returns the thumbprint URI of the
+/// Registry's first key.
 fn check(foundation: &Row, wire_version: WireVersion) -> Result<String, RegistryOpenError> {
     let stored_version = foundation.text(0)?.to_owned();
     if stored_version != wire_version.to_string() {
@@ -202,7 +208,8 @@ fn check(foundation: &Row, wire_version: WireVersion) -> Result<String, Registry
     Ok(foundation.text(1)?.to_owned())
 }
 
-/// Returns the thumbprint URI of the first key.
+/// Writes the `foundation` row of a new Registry, generating a seed if none is configured. Returns the
+/// thumbprint URI of the Registry's first key.
 fn create<S: Sql>(
     sql: &S,
     configured_seed: Option<[u8; 32]>,

@@ -1,4 +1,5 @@
-//! Suspends names. A suspended name cannot be looked up or registered, and the Worker refuses its agent's proofs.
+//! Suspends names. A suspended name cannot be looked up or registered, and the Worker refuses its agent's
+//! proofs.
 
 use crate::{Registry, failure::Failure};
 use conclave_crypto::{AgentId, AgentName};
@@ -6,14 +7,16 @@ use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
 use conclave_sql::Sql;
 
-/// The most suspended names. Every isolate keeps the list in memory.
+/// The maximum number of suspended names, which is limited because every Worker isolate keeps the list in
+/// memory.
 pub const SUSPENDED_NAMES_MAX: u64 = 10_000;
 
 impl<S: Sql> Registry<S> {
-    /// Suspends `name`, which need not be registered. Returns `false` if it was suspended already.
+    /// Suspends `name`, which need not be registered. Returns `false` if it was already suspended.
     ///
     /// # Errors
-    /// `FAILED_PRECONDITION` if [`SUSPENDED_NAMES_MAX`] names are suspended, and `INTERNAL` if storage fails.
+    /// `FAILED_PRECONDITION` if [`SUSPENDED_NAMES_MAX`] names are already suspended, and `INTERNAL` if
+    /// storage fails.
     pub fn suspend(&self, name: &AgentName) -> Result<bool, Status> {
         if self.is_suspended(name)? {
             return Ok(false);
@@ -31,7 +34,7 @@ impl<S: Sql> Registry<S> {
         Ok(true)
     }
 
-    /// Ends the suspension of `name`. Returns `false` if it was not suspended.
+    /// Lifts the suspension of `name`. Returns `false` if it was not suspended.
     ///
     /// # Errors
     /// `INTERNAL` if storage fails.
@@ -44,7 +47,7 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// The suspended names, in alphabetical order.
+    /// Returns the suspended names, in alphabetical order.
     ///
     /// # Errors
     /// `INTERNAL` if storage fails.
@@ -63,9 +66,9 @@ impl<S: Sql> Registry<S> {
         )
     }
 
-    /// The agents of the suspended names, each as the text of its [`CallerId`].
+    /// Returns the [`CallerId`], in text form, of each agent whose name is suspended.
     pub(crate) fn suspended_agents(&self) -> Result<Vec<String>, Failure> {
-        // CROSS JOIN makes SQLite scan the short table.
+        // CROSS JOIN forces SQLite to scan the smaller table, `suspension`.
         let rows = self.sql.query(
             "SELECT agent_id FROM suspension CROSS JOIN agent USING (agent_name)",
             &[],

@@ -1,7 +1,9 @@
-//! Signs a caller's hash together with the Registry's clock, and with the state of each agent that the caller names.
+//! Issues signed timestamps, which cover a caller's hash, the Registry's current time, and the state of each
+//! agent that the caller lists.
 //!
-//! A card never expires, so only this can tell the reader of a file that a signer was retired. A state names no user and
-//! no reason. Nothing is stored. The Worker limits the rate.
+//! Agent cards never expire, so a timestamp is the only way for the reader of an export to learn that a
+//! signer was retired. A state reveals neither a user nor a reason. Nothing is stored, and rate limiting is
+//! left to the Worker.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +14,22 @@ use conclave_sql::Sql;
 
 use crate::{Registry, failure::Failure, request, seconds};
 
-/// The most agents in one timestamp: the members of the largest conversation.
+/// The maximum number of agents in one timestamp, which equals the maximum number of members in a
+/// conversation.
 pub const TIMESTAMP_AGENTS_MAX: usize = 32;
 
-/// What the Registry knows of an agent now.
+/// An agent's current state, as reported in a signed timestamp.
 #[derive(Clone, Copy)]
 enum AgentState {
-    /// Registered, and neither retired nor suspended. An idle device is active too.
+    /// The agent is registered, and neither retired nor suspended. Idle devices also count as active.
     Active,
-    /// A device that was retired at this time, rounded down. So are the devices of an erased user.
+    /// The agent is a device that was retired at this time, rounded down to the second. This includes the
+    /// devices of erased users.
     Retired(IssuedAt),
-    /// A suspension has no time.
+    /// The agent is suspended. The time of a suspension is not recorded.
     Suspended,
-    /// A lookup finds no card: the name is suspended, or a restore has lost it.
+    /// A lookup finds no agent card, for example because the name is suspended or the card was lost in a
+    /// restore.
     Unknown,
 }
 
@@ -50,7 +55,7 @@ impl<S: Sql> Registry<S> {
         let hash = hash
             .try_into()
             .map_err(|_| Status::invalid_argument(format!("sha256: {} bytes, expected 32", hash.len())))?;
-        // The next second, so that "existed before" is true.
+        // Round up to the next second, so that the hash really did exist before the stated time.
         let time = time_of(seconds(now_ns) + 1)?;
         let states = self.states_json(&request.agent_ids)?;
         let signers = self.signers.borrow();
@@ -65,13 +70,13 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// The canonical JSON of the agents' states.
+    /// Returns the states of the given agents as canonical JSON.
     fn states_json(&self, agent_ids: &[String]) -> Result<String, Status> {
         if agent_ids.len() > TIMESTAMP_AGENTS_MAX {
             let message = format!("agent_ids: at most {TIMESTAMP_AGENTS_MAX}");
             return Err(Status::invalid_argument(message));
         }
-        // Each field begins with its id, so the set has the canonical order.
+        // Each field starts with its agent id, so the set sorts the fields into canonical order.
         let mut fields = BTreeSet::new();
         for text in agent_ids {
             let agent: AgentId = request::field("agent_ids", text)?;

@@ -1,9 +1,10 @@
 #![forbid(unsafe_code)]
-//! A small SQL interface, so that the stores run the same statements in a Durable Object and natively.
+//! A small SQL interface that lets the stores run the same statements in a Durable Object and natively.
 //!
-//! `edge` implements [`Sql`] on a Durable Object's storage. With the feature `rusqlite`, [`native::Database`]
-//! implements it for tests and the simulation. Statements use SQLite's dialect within a Durable Object's limits: 100
-//! bound parameters, and 5 terms in a compound SELECT. So pass a list as one JSON or BLOB value.
+//! `edge` implements [`Sql`] on a Durable Object's storage. With the `rusqlite` feature, [`native::Database`]
+//! implements it for tests and the simulation. Statements use SQLite's dialect and must stay within a Durable
+//! Object's limits of 100 bound parameters and 5 terms in a compound SELECT, so pass a list as a single JSON
+//! or BLOB value.
 
 mod migration;
 mod value;
@@ -15,28 +16,30 @@ use bytes::Bytes;
 pub use migration::{MigrationError, Schema};
 pub use value::{Integer, Row, Value};
 
-/// The largest integer allowed in SQL. Above it, a Durable Object silently binds a floating-point number.
+/// The largest integer that may be passed to SQL. A Durable Object silently binds anything larger as a
+/// floating-point number.
 pub const INTEGER_MAX: i64 = (1 << 53) - 1;
 
-/// Why a statement or a reading of its rows failed.
+/// An error from running a statement or reading its rows.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SqlError {
-    /// The database refused or could not run the statement.
+    /// The database rejected the statement or failed to run it.
     #[error("the database failed: {message}")]
     Database {
         /// The database's error message.
         message: String,
     },
-    /// A uniqueness, check or foreign-key constraint refused the change.
+    /// The change violates a uniqueness, check or foreign-key constraint.
     #[error("a constraint refused the change: {message}")]
     Constraint {
         /// The database's error message.
         message: String,
     },
-    /// A row does not have the shape its reader expects: the stored data breaks an invariant of ours.
+    /// A row does not have the expected shape, which means that the stored data violates one of our
+    /// invariants.
     #[error("column {column} is {found}, expected {expected}")]
     Shape {
-        /// Index of the column in the row, from 0.
+        /// The zero-based index of the column.
         column: usize,
         /// The expected type.
         expected: &'static str,
@@ -46,40 +49,43 @@ pub enum SqlError {
     /// An integer outside ±[`INTEGER_MAX`].
     #[error("the integer {value} does not survive the crossing into SQL")]
     IntegerRange {
-        /// The refused number.
+        /// The out-of-range value.
         value: i128,
     },
 }
 
-/// A synchronous SQL database whose owner is its only writer.
+/// A synchronous SQL database with a single writer.
 ///
-/// On every platform, no other code runs between calls that have no `.await` between them. But an error does not undo
-/// earlier calls, so use [`Sql::transaction`] for every change of more than one row.
+/// On every platform, no other code runs between two calls unless there is an `.await` between them. An error
+/// does not roll back earlier calls, however, so use [`Sql::transaction`] for any change to more than one
+/// row.
 pub trait Sql {
     /// Runs one statement and returns all of its rows.
     ///
     /// # Errors
-    /// [`SqlError::Constraint`] when a constraint refuses the change, [`SqlError::Database`] for everything else.
+    /// [`SqlError::Constraint`] if the change violates a constraint, and [`SqlError::Database`] for any other
+    /// failure.
     fn query(&self, statement: &str, parameters: &[Value]) -> Result<Vec<Row>, SqlError>;
 
-    /// Runs `body` so that all of its changes are kept if it returns `Ok` and none otherwise. May be nested.
+    /// Runs `body` in a transaction, which commits if `body` returns `Ok` and rolls back otherwise.
+    /// Transactions may be nested.
     ///
     /// # Errors
-    /// What `body` returns, or the failure to begin or commit.
+    /// Returns the error from `body`, or from beginning or committing the transaction.
     fn transaction<T, E: From<SqlError>>(&self, body: impl FnOnce() -> Result<T, E>) -> Result<T, E>;
 
-    /// Runs a statement whose rows do not matter.
+    /// Runs a statement and discards any rows that it returns.
     ///
     /// # Errors
-    /// As [`Sql::query`].
+    /// Same as [`Sql::query`].
     fn execute(&self, statement: &str, parameters: &[Value]) -> Result<(), SqlError> {
         self.query(statement, parameters).map(drop)
     }
 
-    /// Runs a statement that returns one row with one blob.
+    /// Runs a statement that yields a single row with a single blob, and returns that blob.
     ///
     /// # Errors
-    /// As [`Sql::query`], and [`SqlError::Shape`] where the statement gives no such row.
+    /// Same as [`Sql::query`], plus [`SqlError::Shape`] if the statement yields no such row.
     fn query_blob(&self, statement: &str, parameters: &[Value]) -> Result<Bytes, SqlError> {
         match self.query(statement, parameters)?.first() {
             Some(row) => row.blob(0),
@@ -91,10 +97,10 @@ pub trait Sql {
         }
     }
 
-    /// The size of the database's pages that are in use, in bytes.
+    /// Returns the size of the database in bytes, excluding free pages.
     ///
     /// # Errors
-    /// As [`Sql::query`].
+    /// Same as [`Sql::query`].
     fn size_bytes(&self) -> Result<u64, SqlError> {
         let statement = "SELECT (page_count - freelist_count) * page_size \
              FROM pragma_page_count, pragma_freelist_count, pragma_page_size";
@@ -103,6 +109,7 @@ pub trait Sql {
             .map_or(Ok(0), |row| row.unsigned(0))
     }
 
-    /// Counts the rows written since the database was opened, including index rows, as a Durable Object is billed.
+    /// Returns the number of rows written since the database was opened. Index rows are included, as they are
+    /// in Durable Object billing.
     fn rows_written(&self) -> u64;
 }

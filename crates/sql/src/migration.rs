@@ -1,57 +1,59 @@
-//! Creates the tables of a database, and migrates them after an upgrade. Start at [`Schema`].
+//! Creates a database's tables and migrates them after an upgrade. Start at [`Schema`].
 //!
-//! Applied versions are recorded in a table, because a Durable Object does not support `user_version`.
+//! Applied versions are recorded in a table, because Durable Objects do not support `user_version`.
 
 use crate::{Sql, SqlError};
 
-/// Why a schema is not up to date.
+/// The reason a database could not be migrated to the current schema version.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MigrationError {
     /// The database failed or contains invalid data.
     #[error(transparent)]
     Storage(#[from] SqlError),
-    /// The database is older than the baseline.
+    /// The database's schema version is older than the baseline, the oldest that this build supports.
     #[error(
         "it has schema version {found}, and this build reads none before {baseline}: run the build that wrote it, or begin with an empty storage"
     )]
     EarlierSchema {
-        /// The version found.
+        /// The database's schema version.
         found: u64,
-        /// The oldest version that this build reads.
+        /// The oldest schema version that this build supports.
         baseline: u32,
     },
-    /// The database was written by a later build.
+    /// The database was written by a newer build.
     #[error("it has schema version {found}, and this build knows up to {known}")]
     LaterSchema {
-        /// The version found.
+        /// The database's schema version.
         found: u64,
-        /// The latest version of this build.
+        /// The newest schema version that this build supports.
         known: u32,
     },
 }
 
-/// The versions of a database that this build can open. Never edit statements that were released: append a migration.
+/// A database's baseline tables and the migrations that follow them, which together define the versions that
+/// this build can open. Never edit a released statement; append a migration instead.
 #[derive(Clone, Copy, Debug)]
 pub struct Schema {
-    /// The oldest version, from 1.
+    /// The oldest supported schema version. Versions start at 1.
     pub baseline: u32,
-    /// The statements that create the baseline in an empty database.
+    /// The statements that create the baseline schema in an empty database.
     pub tables: &'static [&'static str],
-    /// The statements that lead to each later version, in order.
+    /// The statements that upgrade the database to each version after the baseline, in order.
     pub migrations: &'static [&'static [&'static str]],
 }
 
 impl Schema {
-    /// The version of new and migrated databases.
+    /// Returns the latest schema version, which new and migrated databases have.
     #[must_use]
     pub const fn current(&self) -> u32 {
         self.baseline + self.migrations.len() as u32
     }
 
-    /// Takes a database to the current version, with one transaction for each version that it lacks.
+    /// Migrates a database to the current version, applying each missing version in its own transaction.
     ///
     /// # Errors
-    /// The database fails, or has a version outside this schema. In the second case it is not changed.
+    /// Fails on a database error, or if this schema does not support the stored version. In the latter case
+    /// the database is left unchanged.
     pub fn migrate(&self, sql: &impl Sql) -> Result<(), MigrationError> {
         let baseline = self.baseline;
         let known = self.current();
@@ -81,7 +83,7 @@ impl Schema {
     }
 }
 
-/// `None` for an empty database.
+/// Returns the latest schema version applied to the database, or `None` if the database is empty.
 fn stored_version(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
     sql.execute(
         "CREATE TABLE IF NOT EXISTS migration (version INTEGER PRIMARY KEY)",

@@ -10,7 +10,7 @@ use rusqlite::{
 
 use crate::{Integer, Row, Sql, SqlError, Value};
 
-/// Makes a backup step copy all pages at once.
+/// The page count that tells an SQLite backup step to copy the whole database.
 const ALL_PAGES: i32 = -1;
 
 /// The size of the prepared statement cache, enough for all statements of one Durable Object.
@@ -26,18 +26,18 @@ pub struct Database {
 }
 
 impl Database {
-    /// A fresh database in memory.
+    /// Creates an empty in-memory database.
     ///
     /// # Errors
-    /// When SQLite cannot allocate one.
+    /// Fails if SQLite cannot allocate the database.
     pub fn in_memory() -> Result<Self, SqlError> {
         Connection::open_in_memory().map(Self::over).map_err(from_sqlite)
     }
 
-    /// The database in the file at `path`, created where it is missing.
+    /// Opens the database file at `path`, creating it if it does not exist.
     ///
     /// # Errors
-    /// When the file cannot be opened or is not a database.
+    /// Fails if the file cannot be opened or is not a database.
     pub fn open(path: &Path) -> Result<Self, SqlError> {
         Connection::open(path).map(Self::over).map_err(from_sqlite)
     }
@@ -59,7 +59,8 @@ impl Database {
         }
     }
 
-    /// How many instructions SQLite has run for queries. It stands in for the rows read, which only a Durable Object counts.
+    /// Returns the number of SQLite virtual machine instructions that queries have executed. This is a proxy
+    /// for rows read, which only a Durable Object reports.
     #[must_use]
     pub fn instructions(&self) -> u64 {
         self.instructions.get()
@@ -124,7 +125,8 @@ impl Sql for Database {
         }
     }
 
-    /// Table rows only: SQLite does not count index rows here, a Durable Object does.
+    /// Returns the number of table rows written. Unlike a Durable Object, native SQLite does not count index
+    /// rows.
     fn rows_written(&self) -> u64 {
         self.rows_written.get()
     }

@@ -9,7 +9,7 @@ use crate::{INTEGER_MAX, SqlError};
 pub struct Integer(i64);
 
 impl Integer {
-    /// The number itself.
+    /// Returns the value as an `i64`.
     #[must_use]
     pub fn get(self) -> i64 {
         self.0
@@ -33,7 +33,7 @@ impl From<u32> for Integer {
     }
 }
 
-/// One bound parameter or one column of a row.
+/// A bound parameter or a column value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Value {
     /// SQL NULL.
@@ -42,15 +42,15 @@ pub enum Value {
     Integer(Integer),
     /// UTF-8 text.
     Text(String),
-    /// Bytes, at most 2 MB.
+    /// A blob of at most 2 MB.
     Blob(Bytes),
 }
 
 impl Value {
-    /// An integer parameter.
+    /// Creates an integer parameter.
     ///
     /// # Errors
-    /// [`SqlError::IntegerRange`] outside ±[`INTEGER_MAX`].
+    /// [`SqlError::IntegerRange`] if `value` is outside ±[`INTEGER_MAX`].
     pub fn integer(value: impl Into<i128>) -> Result<Self, SqlError> {
         Integer::try_from(value.into()).map(Self::Integer)
     }
@@ -101,18 +101,18 @@ impl From<Vec<u8>> for Value {
     }
 }
 
-/// One row, read column by column with the type the reader expects.
+/// A result row, with typed accessors for its columns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row(Vec<Value>);
 
 impl Row {
-    /// A row of these columns, in order.
+    /// Creates a row from its column values, in order.
     #[must_use]
     pub fn new(columns: Vec<Value>) -> Self {
         Self(columns)
     }
 
-    /// The values of all columns, in order.
+    /// Consumes the row and returns its column values, in order.
     #[must_use]
     pub fn into_values(self) -> Vec<Value> {
         self.0
@@ -134,10 +134,10 @@ impl Row {
         }
     }
 
-    /// The integer in `column`.
+    /// Returns the integer in `column`.
     ///
     /// # Errors
-    /// [`SqlError::Shape`] when the column is missing or has another type.
+    /// [`SqlError::Shape`] if the column is missing or has a different type.
     pub fn integer(&self, column: usize) -> Result<i64, SqlError> {
         match self.column(column, "an integer")? {
             Value::Integer(value) => Ok(value.get()),
@@ -145,10 +145,10 @@ impl Row {
         }
     }
 
-    /// The integer in `column`, which is never negative.
+    /// Returns the non-negative integer in `column`.
     ///
     /// # Errors
-    /// [`SqlError::Shape`] when the column is missing, has another type, or is negative.
+    /// [`SqlError::Shape`] if the column is missing, has a different type or is negative.
     pub fn unsigned(&self, column: usize) -> Result<u64, SqlError> {
         let value = self.integer(column)?;
         u64::try_from(value).map_err(|_| SqlError::Shape {
@@ -158,10 +158,10 @@ impl Row {
         })
     }
 
-    /// The integer in `column`, or `None` for NULL.
+    /// Returns the non-negative integer in `column`, or `None` if it is NULL.
     ///
     /// # Errors
-    /// As [`Row::unsigned`].
+    /// Same as [`Row::unsigned`].
     pub fn optional_unsigned(&self, column: usize) -> Result<Option<u64>, SqlError> {
         match self.column(column, "an integer or null")? {
             Value::Null => Ok(None),
@@ -169,10 +169,10 @@ impl Row {
         }
     }
 
-    /// The text in `column`.
+    /// Returns the text in `column`.
     ///
     /// # Errors
-    /// [`SqlError::Shape`] when the column is missing or has another type.
+    /// [`SqlError::Shape`] if the column is missing or has a different type.
     pub fn text(&self, column: usize) -> Result<&str, SqlError> {
         match self.column(column, "text")? {
             Value::Text(value) => Ok(value),
@@ -180,10 +180,10 @@ impl Row {
         }
     }
 
-    /// The bytes in `column`. They are shared with the row, not copied.
+    /// Returns the blob in `column`. The bytes are shared with the row, not copied.
     ///
     /// # Errors
-    /// [`SqlError::Shape`] when the column is missing or has another type.
+    /// [`SqlError::Shape`] if the column is missing or has a different type.
     pub fn blob(&self, column: usize) -> Result<Bytes, SqlError> {
         match self.column(column, "a blob")? {
             Value::Blob(value) => Ok(value.clone()),
@@ -191,10 +191,10 @@ impl Row {
         }
     }
 
-    /// Exactly `N` bytes in `column`.
+    /// Returns the blob in `column` as an array of exactly `N` bytes.
     ///
     /// # Errors
-    /// [`SqlError::Shape`] when the column is missing, or has another type or length.
+    /// [`SqlError::Shape`] if the column is missing or has a different type or length.
     pub fn array<const N: usize>(&self, column: usize) -> Result<[u8; N], SqlError> {
         self.blob(column)?[..].try_into().map_err(|_| SqlError::Shape {
             column,

@@ -1,6 +1,7 @@
-//! Counts publishes, streams and wallet verifications in one process, with the labels of the OPS catalogue (OPS-016).
+//! Per-process metrics for publishes, streams and wallet verifications, using the labels from the OPS
+//! catalogue (OPS-016).
 //!
-//! Every label is a constant, so callers can neither grow the table nor put their data in it.
+//! Every label is a constant, so clients can neither grow the table nor inject their own data into it.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -12,10 +13,10 @@ use prost::Message as _;
 
 use crate::session;
 
-/// The subject of a count.
+/// A metric family: a set of counters that differ only in their label.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Family {
-    /// Envelopes in publishes, by outcome.
+    /// Envelopes submitted for publishing, by outcome.
     PublishEnvelopes,
     /// Invalid publishes, by reason.
     PublishRejections,
@@ -23,33 +24,34 @@ pub enum Family {
     StreamSessions,
     /// Ended streams, by reason.
     StreamsEnded,
-    /// Wallet signatures that were checked on a chain, by result.
+    /// Wallet signatures verified on chain, by result.
     WalletVerifications,
 }
 
-/// One value of a family.
+/// The value of a metric for one label.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Count {
-    /// The family.
+    /// The metric family that this counter belongs to.
     pub family: Family,
     /// The value of the family's only label.
     pub label: &'static str,
-    /// The count.
+    /// The counter's current value.
     pub value: i64,
 }
 
-/// The counts of one process. Clones share them.
+/// The metric counters of one process. Clones share the same counters.
 #[derive(Clone, Debug, Default)]
 pub struct Activity(Rc<RefCell<Vec<Count>>>);
 
 impl Activity {
-    /// Every count that has had an event.
+    /// Returns every counter that has recorded at least one event.
     #[must_use]
     pub fn counts(&self) -> Vec<Count> {
         self.0.borrow().clone()
     }
 
-    /// Counts a publish of `envelopes`. `stored` is the number of new ones, or the failure.
+    /// Records the outcome of a publish. `envelopes` is the number submitted, and `stored` is either how many
+    /// of them were new or the error.
     pub(crate) fn published(&self, envelopes: usize, stored: Result<u32, &Status>) {
         match stored {
             Ok(stored) => {
@@ -69,7 +71,8 @@ impl Activity {
         }
     }
 
-    /// Counts a wallet signature. `None` means that the chain gave no verdict.
+    /// Records the result of a wallet signature verification. `None` means that the chain returned no
+    /// verdict.
     pub(crate) fn wallet_checked(&self, is_valid: Option<bool>) {
         let result = match is_valid {
             Some(true) => "valid",
@@ -79,7 +82,7 @@ impl Activity {
         self.add(Family::WalletVerifications, result, 1);
     }
 
-    /// Counts a stream of `kind`, `bidi` or `static`, as open until the result is dropped.
+    /// Counts a stream as open until the returned guard is dropped. `kind` is `bidi` or `static`.
     pub(crate) fn stream_opened(&self, kind: &'static str) -> OpenStream {
         self.add(Family::StreamSessions, kind, 1);
         OpenStream {
@@ -102,7 +105,7 @@ impl Activity {
     }
 }
 
-/// Counts the end of a stream when it is dropped.
+/// A guard for an open stream that records the stream's end in the metrics when dropped.
 #[derive(Debug)]
 pub(crate) struct OpenStream {
     activity: Activity,
@@ -111,7 +114,8 @@ pub(crate) struct OpenStream {
 }
 
 impl OpenStream {
-    /// Records why the stream ends. Several reasons share a status code, so the message tells them apart.
+    /// Records why the stream failed. Several reasons share a status code, so they are distinguished by the
+    /// status message.
     pub(crate) fn failed(&mut self, failure: &Status) {
         let says = |text| failure.message.ends_with(text);
         let is_over_rate = limited_category(failure).is_some_and(|category| category != "memory");

@@ -1,9 +1,9 @@
-//! Encodes and decodes `conclave.internal.v1.Answer`, which every call to an object returns. An answer contains either
-//! the response or an application error.
+//! Encodes and decodes `conclave.internal.v1.Answer`, the message that every call to a Durable Object
+//! returns. An answer wraps either the response or an application error.
 //!
-//! During an upgrade, the Worker and each object may run different versions. An object answers UNIMPLEMENTED to a method,
-//! field or variant that it does not know, and does nothing. Its caller reports that, and an answer of a kind that it does not
-//! know itself, as UNAVAILABLE: see `versions_differ`.
+//! During an upgrade, the Worker and each object may run different versions. An object that does not
+//! recognise a method, field or variant does nothing and returns UNIMPLEMENTED. The caller reports this as
+//! UNAVAILABLE, and does the same for a kind of answer that it does not recognise (see `versions_differ`).
 
 use std::ops::Range;
 
@@ -26,15 +26,15 @@ pub struct Answered<R = Bytes> {
     pub router_instance: Option<String>,
 }
 
-/// A response encoded directly into its answer. This avoids a copy: a page can be as large as the transport limit, and
-/// an object has little memory.
+/// A response encoded directly into the buffer of the `Answer` that wraps it. This avoids a copy, which
+/// matters because a page can be as large as the transport limit and an object has little memory.
 #[derive(Debug)]
 pub struct Encoded(Vec<u8>);
 
 /// Maximum size of the protobuf key and length that precede the response in an answer, in bytes.
 pub const HEAD_BYTES: usize = 1 + 10;
 
-/// The field of an answer that carries the response.
+/// The protobuf field number of the response in an `Answer`.
 const RESPONSE_FIELD: u32 = 1;
 
 impl Encoded {
@@ -44,14 +44,15 @@ impl Encoded {
         Self(bytes)
     }
 
-    /// A response that is bytes already.
+    /// Wraps a response that is already encoded.
     pub(crate) fn of_bytes(response: &[u8]) -> Self {
         let mut bytes = Self::head(response.len());
         bytes.extend_from_slice(response);
         Self(bytes)
     }
 
-    /// The bytes before a response of `length` bytes, with room for the whole answer.
+    /// Returns a buffer containing the protobuf key and length prefix for a response of `length` bytes, with
+    /// capacity for the whole answer.
     fn head(length: usize) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(length + 64);
         encode_key(RESPONSE_FIELD, WireType::LengthDelimited, &mut bytes);
@@ -60,7 +61,7 @@ impl Encoded {
     }
 }
 
-/// An answer without a Router instance.
+/// Wraps a result in an answer that carries no Router instance.
 impl<R> From<Result<R, Status>> for Answered<R> {
     fn from(result: Result<R, Status>) -> Self {
         Self {
@@ -71,7 +72,7 @@ impl<R> From<Result<R, Status>> for Answered<R> {
 }
 
 impl Answered<Encoded> {
-    /// The bytes that the object returns to its caller.
+    /// Encodes the answer into the bytes that the object returns to its caller.
     #[must_use]
     pub fn encode(self) -> Vec<u8> {
         match self.result {
@@ -88,7 +89,7 @@ impl Answered<Encoded> {
     }
 }
 
-/// Encodes a method's result as an answer.
+/// Encodes the result of an object's method as an `Answer` message.
 #[must_use]
 pub fn encode(result: Result<Vec<u8>, Status>, router_instance: Option<&str>) -> Vec<u8> {
     let outcome = match result {
@@ -102,7 +103,7 @@ pub fn encode(result: Result<Vec<u8>, Status>, router_instance: Option<&str>) ->
     .encode_to_vec()
 }
 
-/// Decodes an object's answer. Malformed bytes give an INTERNAL failure.
+/// Decodes the `Answer` message returned by an object. Malformed bytes yield an INTERNAL error.
 #[must_use]
 pub fn decode(bytes: Vec<u8>) -> Answered {
     let Ok(Answer {
@@ -122,33 +123,37 @@ pub fn decode(bytes: Vec<u8>) -> Answered {
     }
 }
 
-/// Decodes a response from another object. A failure is INTERNAL, because our own code encoded it.
+/// Decodes a message from another object. Fails with INTERNAL if it is malformed, because our own code
+/// encoded it.
 pub(crate) fn decode_message<T: Message + Default>(message: impl Buf) -> Result<T, Status> {
     T::decode(message)
         .map_err(|error| Status::internal(format!("a message between objects does not decode: {error}")))
 }
 
-/// Decodes a request to an object. UNIMPLEMENTED if it has a field that this version does not know, at any depth: the
-/// field might be a condition or a charge, which must not be skipped.
+/// Decodes a request to an object. Fails with UNIMPLEMENTED if the request contains an unknown field at any
+/// depth, because that field might be a condition or a charge, which must not be ignored.
 pub(crate) fn decode_request<T: Message + Default>(request: Bytes) -> Result<T, Status> {
     let length = request.len() - moved::count_bytes(&request);
     let decoded: T = decode_message(request)?;
-    // prost drops unknown fields, and our own encoder writes no needless byte.
+    // prost drops unknown fields and our encoder writes no redundant bytes, so a shorter re-encoding reveals
+    // an unknown field.
     if decoded.encoded_len() < length {
         return Err(Status::unimplemented("a request has an unknown field"));
     }
     Ok(decoded)
 }
 
-/// The status for a message that the other side's version does not know. The client retries, and the upgrade soon ends.
+/// Returns the UNAVAILABLE status for a message that one side does not understand because the two run
+/// different versions. The client retries, and the mismatch lasts only until the upgrade completes.
 pub(crate) fn versions_differ(problem: &str) -> Status {
     Status::unavailable(format!(
         "{problem}; the deployment may be in the middle of an upgrade"
     ))
 }
 
-/// Locates the response in an answer of `length` bytes. Returns `None` unless the response is the first field, as
-/// [`encode`] writes it. `head` must contain the first [`HEAD_BYTES`] bytes, or all of a shorter answer.
+/// Locates the response in an answer of `length` bytes. Returns `None` unless the response is the first
+/// field, as [`encode`] writes it. `head` must contain the first [`HEAD_BYTES`] bytes, or all of a shorter
+/// answer.
 #[must_use]
 pub fn response_range(head: &[u8], length: usize) -> Option<Range<usize>> {
     let mut left = head;
@@ -161,7 +166,7 @@ pub fn response_range(head: &[u8], length: usize) -> Option<Range<usize>> {
     Some(begin..end)
 }
 
-/// Decodes the `rest` of an answer whose `response` was already extracted.
+/// Decodes an `Answer` whose `response` field has already been extracted. `rest` holds the remaining bytes.
 #[must_use]
 pub fn decode_around<R>(response: R, rest: &[u8]) -> Answered<R> {
     match Answer::decode(rest) {
@@ -190,8 +195,9 @@ pub fn to_failure(status: Status) -> Failure {
     }
 }
 
-/// Converts a failure to a status. An invalid code or OK becomes UNKNOWN, and UNIMPLEMENTED becomes UNAVAILABLE: the Worker
-/// has already refused every call that its own version does not serve.
+/// Converts an object's failure to a status. OK and invalid codes become UNKNOWN. UNIMPLEMENTED becomes
+/// UNAVAILABLE, because it can only mean a version mismatch: the Worker has already rejected any call that
+/// its own version does not serve.
 #[must_use]
 pub fn from_failure(failure: Failure) -> Status {
     let code = match Code::from_number(failure.code) {

@@ -1,54 +1,61 @@
-//! The operator's limits on storage and memory (docs/limits.md). `shard::usage` and `backend::quotas` enforce them.
+//! The operator's limits on storage and memory (docs/limits.md). `shard::usage` and `backend::quotas` enforce
+//! them.
 //!
-//! A *budget* is a [`TokenBucket`] that refills in a day, and counts in milliseconds. Shards and files both use budgets.
+//! A *budget* is a [`TokenBucket`] that takes a day to refill, with costs expressed in milliseconds of refill
+//! time. Both shards and files use budgets.
 
 use conclave_envelope::Limits;
 use conclave_limits::{Caller, CallerId, Pool, Rate, Rates, TokenBucket};
 
 pub(crate) const MIB: u64 = 1 << 20;
 pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
-/// How long the row of a budget stays after its bucket is full, in milliseconds.
+/// How long a caller's budget row is kept after its token bucket has fully refilled, in milliseconds.
 pub(crate) const ROW_KEPT_MS: u64 = 7 * DAY_MS;
-/// Each tenth of a storage that is filled beyond this many halves its budgets.
+/// How many tenths of the storage capacity can be used before budgets shrink. Each further tenth halves them.
 pub(crate) const FREE_TENTHS: u64 = 3;
 
-/// How many times the budgets of a storage are halved, at this fill.
+/// Returns how many times to halve the budgets when `filled_tenths` tenths of the storage capacity are in
+/// use.
 pub(crate) fn halvings(filled_tenths: u64) -> u64 {
     filled_tenths.min(10).saturating_sub(FREE_TENTHS)
 }
 
-/// Returns a budget's bucket after a charge. The overdraft is capped, so no cost blocks its caller for more than a day.
+/// Returns a budget's token bucket after charging it `cost_ms`. The overdraft is capped so that no charge can
+/// block a caller for more than a day.
 pub(crate) fn charged(mut bucket: TokenBucket, cost_ms: u64, now_ms: u64) -> TokenBucket {
     bucket.take(cost_ms, now_ms);
     TokenBucket::new(bucket.full_at().min(now_ms + 2 * DAY_MS))
 }
 
-/// How much one caller may store on one shard in a day.
+/// The amount that one caller may store on one shard per day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
-    /// The size of the envelopes, in MiB. At least 1.
+    /// The total size of the envelopes, in MiB. At least 1.
     pub mib: u32,
     /// The number of envelopes. At least 1.
     pub envelopes: u32,
 }
 
-/// The limits on storage and memory. They are not published.
+/// The limits on storage and memory. They are not published to clients.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Budgets {
-    /// For envelopes of every kind.
+    /// The daily budget for envelopes of every kind.
     pub all: Budget,
-    /// For envelopes that have no expiry, and for new topics. Spared envelopes of conversations do not count.
+    /// The daily budget for envelopes that never expire, and for new topics. The envelopes of a
+    /// conversation's latest post do not count, even though retention spares them.
     pub permanent: Budget,
-    /// How much of each budget a caller may spend on one topic, 1 to 100.
+    /// The percentage of each budget that a caller may spend on a single topic, from 1 to 100.
     pub topic_percent: u32,
-    /// Accounts without a budget. A call's address is charged instead, unless it is listed too.
+    /// The accounts that are exempt from budgets. Their calls are charged to the caller's IP address instead,
+    /// unless that is listed too.
     pub exempt: Vec<CallerId>,
-    /// Limits the topics of publishes that have many.
+    /// The rate limit on publishes that span many topics, counted in topics.
     pub wide_publish: Rates,
     /// The size at which a shard refuses new envelopes, in MiB. At least 1.
     pub shard_mib: u32,
-    /// A group's commits and proposals, and a conversation's spared envelopes, are deleted when the topic's newest
-    /// message is this old, in seconds. 0 keeps them.
+    /// How long a topic must go without a new message before its otherwise permanent envelopes are deleted,
+    /// in seconds. These are a group's commits and proposals, and the envelopes of a conversation's latest
+    /// post. 0 keeps them indefinitely.
     pub idle_group_seconds: u32,
     /// The memory for the requests, responses and streams of one isolate, in MiB.
     pub memory_mib: u32,
@@ -75,7 +82,8 @@ impl Default for Budgets {
     }
 }
 
-/// Who may pay for a call, in order: its account, then its address. Never its agent, because a new agent costs nothing.
+/// Returns the candidates to charge for a call, in order of preference: its account, then its IP address. The
+/// agent is never a candidate, because new agents are free to create.
 pub(crate) fn payers(caller: &Caller) -> impl Iterator<Item = CallerId> {
     let address = caller
         .address()
@@ -84,7 +92,8 @@ pub(crate) fn payers(caller: &Caller) -> impl Iterator<Item = CallerId> {
 }
 
 impl Budgets {
-    /// The first of `payers` that is not exempt. An IPv6 caller pays as its whole site.
+    /// Returns the first of `payers` that is not exempt from budgets. An IPv6 caller is charged as its whole
+    /// site (its /48 network).
     pub(crate) fn payer(&self, mut payers: impl Iterator<Item = CallerId>) -> Option<CallerId> {
         payers
             .find(|caller| !caller.names().any(|name| self.exempt.contains(&name)))
@@ -92,23 +101,24 @@ impl Budgets {
             .map(CallerId::whole_site)
     }
 
-    /// The size at which a shard refuses new envelopes, in bytes.
+    /// Returns the size at which a shard rejects new envelopes, in bytes.
     #[must_use]
     pub fn shard_bytes(&self) -> u64 {
         u64::from(self.shard_mib) * MIB
     }
 
-    /// Creates the memory pool of an isolate. It exceeds `memory_mib` if one caller needs more to reach the published
-    /// limits, because a request within them must be carried (API-282).
+    /// Creates an isolate's memory pool. The pool is larger than `memory_mib` if a single caller would need
+    /// more to reach the published limits, because any request within those limits must be accepted
+    /// (API-282).
     #[must_use]
     pub fn memory(&self, limits: &Limits) -> Pool {
         Pool::new(self.memory_bytes(limits))
     }
 
-    /// The size of the pool of [`Budgets::memory`].
+    /// Returns the size of the pool that [`Budgets::memory`] creates, in bytes.
     pub(crate) fn memory_bytes(&self, limits: &Limits) -> u64 {
         let largest_call = (4 * limits.max_request_bytes).max(3 * limits.max_response_bytes);
-        // A topic takes less than 100 bytes. The rest is for the stream's output.
+        // Each topic uses less than 100 of these 160 bytes. The rest is for the stream's output.
         let largest_stream = 160 * u64::from(limits.max_stream_topics);
         let needed = Pool::QUOTAS * largest_call.max(largest_stream);
         needed.max(u64::from(self.memory_mib) * MIB)

@@ -4,21 +4,22 @@ use std::collections::BTreeMap;
 
 use conclave_url::HttpUrl;
 
-/// The most chains a deployment may have.
+/// The maximum number of blockchains that a deployment can configure.
 pub const CHAINS_MAX: usize = 64;
 
 /// The CAIP-2 prefix of a chain's name.
 const NAMESPACE: &str = "eip155";
-/// The variable `CHAIN_<number>_RPC_URL` sets a chain's node.
+/// The prefix of the `CHAIN_<number>_RPC_URL` variables, each of which sets a chain's node URL.
 const KEY_PREFIX: &str = "CHAIN_";
 const KEY_SUFFIX: &str = "_RPC_URL";
 
-/// The node of each chain, by the chain's EIP-155 number.
+/// The node URL of each configured chain, keyed by EIP-155 chain id.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChainRoutes(BTreeMap<u64, HttpUrl>);
 
 impl ChainRoutes {
-    /// Extracts the canonical decimal number from `CHAIN_<number>_RPC_URL`. Returns `None` for any other name.
+    /// Extracts the chain id from a variable name of the form `CHAIN_<number>_RPC_URL`, where the number is
+    /// in canonical decimal form. Returns `None` for any other name.
     #[must_use]
     pub fn chain_of_key(name: &str) -> Option<u64> {
         let number = name.strip_prefix(KEY_PREFIX)?.strip_suffix(KEY_SUFFIX)?;
@@ -27,7 +28,7 @@ impl ChainRoutes {
         is_canonical.then(|| number.parse().ok()).flatten()
     }
 
-    /// Adds a chain.
+    /// Sets the node URL for a chain, adding the chain if it is new.
     ///
     /// # Errors
     /// Fails if the URL is invalid or there are too many chains.
@@ -46,7 +47,7 @@ impl ChainRoutes {
         self.0.get(&chain_id)
     }
 
-    /// The numbers of the chains whose nodes are called without TLS, lowest first.
+    /// Returns the ids of the chains whose nodes are called without TLS, in ascending order.
     pub fn plain_http(&self) -> impl Iterator<Item = u64> {
         self.0
             .iter()
@@ -54,13 +55,13 @@ impl ChainRoutes {
             .map(|(chain_id, _)| *chain_id)
     }
 
-    /// Whether no chain is configured.
+    /// Returns whether no chains are configured.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The chains by their CAIP-2 names, lowest number first.
+    /// Returns the CAIP-2 names of the configured chains, in ascending order of chain id.
     #[must_use]
     pub fn names(&self) -> Vec<String> {
         self.0

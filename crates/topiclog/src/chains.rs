@@ -1,7 +1,8 @@
-//! The interface for verifying smart contract wallet signatures on a chain (contract section 6, API-231, API-271).
+//! The interface for verifying smart contract wallet signatures on a chain (contract section 6, API-231,
+//! API-271).
 //!
-//! Only the Worker uses it, never a shard. A deployment with chains supplies an implementation of [`Chains`]; one
-//! without uses [`NoChains`].
+//! Only the Worker uses it, never a shard. A deployment with chains supplies an implementation of [`Chains`];
+//! one without uses [`NoChains`].
 
 use std::fmt;
 
@@ -12,13 +13,14 @@ use futures_util::future::{LocalBoxFuture, ready};
 /// The block at which a signature is verified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum BlockChoice {
-    /// The block of this number.
+    /// The block with this number.
     Number(u64),
-    /// The newest block when the chain is asked.
+    /// The latest block at the time the chain is queried.
     Latest,
 }
 
-/// A wallet signature to verify by ERC-6492: counterfactual deployment, ERC-1271, then plain recovery.
+/// A request to verify a wallet signature according to ERC-6492, which tries counterfactual deployment, then
+/// ERC-1271, then plain key recovery.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct ChainQuestion {
     /// The claimed signer and its chain.
@@ -31,29 +33,30 @@ pub struct ChainQuestion {
     pub signature: Bytes,
 }
 
-/// The result of a verification. It never changes for the same question and block.
+/// The result of verifying a wallet signature. It never changes for a given question and block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ChainVerdict {
     /// Whether the wallet accepts the signature.
     pub is_valid: bool,
-    /// The block the verdict was reached at.
+    /// The number of the block at which the signature was verified.
     pub block_number: u64,
 }
 
-/// The work that a verification gives to chain nodes.
+/// The amount of work that a verification requires from chain nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ChainCost {
-    /// Signatures without a remembered verdict.
+    /// The number of signatures that have no cached verdict.
     pub signatures: usize,
-    /// Remembered verdicts for which a node must confirm that their block is still on the chain.
+    /// The number of cached verdicts for which a node must confirm that the block is still on the chain.
     pub headers: usize,
 }
 
-/// The signature could not be checked. Reported as UNAVAILABLE, never as valid or invalid (API-231).
+/// The error returned when a signature could not be checked. It is reported as UNAVAILABLE, never as a valid
+/// or invalid signature (API-231).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("chain {chain_id} gives no verdict: {reason}")]
 pub struct Unavailable {
-    /// The EIP-155 number of the chain.
+    /// The EIP-155 chain id.
     pub chain_id: u64,
     /// A human-readable reason.
     pub reason: String,
@@ -74,7 +77,8 @@ impl Unavailable {
 ///
 /// Every future resolves within `deadline_ms` of the call, without a verdict if necessary.
 pub trait Chains: fmt::Debug {
-    /// What [`Chains::verify`] would have to ask now. By default, nothing is remembered.
+    /// Returns the work that [`Chains::verify`] would currently require from chain nodes. The default
+    /// implementation assumes that nothing is cached.
     fn cost(&self, questions: &[ChainQuestion]) -> ChainCost {
         ChainCost {
             signatures: questions.len(),
@@ -90,8 +94,8 @@ pub trait Chains: fmt::Debug {
     ) -> LocalBoxFuture<'a, Result<Vec<ChainVerdict>, Unavailable>>;
 
     /// Verifies the wallet signatures of a new identity update and the freshness of their blocks
-    /// ([`conclave_identity::signature::wallet::is_fresh`], IDENT-062). Returns one verdict per question, in order. An
-    /// unavailable verdict does not affect the others.
+    /// ([`conclave_identity::signature::wallet::is_fresh`], IDENT-062). Returns one verdict per question, in
+    /// order. An unavailable verdict does not affect the others.
     fn admit<'a>(
         &'a self,
         questions: &'a [&'a WalletQuestion],
@@ -99,7 +103,8 @@ pub trait Chains: fmt::Debug {
     ) -> LocalBoxFuture<'a, Vec<WalletVerdict>>;
 }
 
-/// For a deployment that has and publishes no chains (CONF-070). Every verification is unavailable.
+/// The `Chains` implementation for a deployment that configures and publishes no chains (CONF-070). Every
+/// verification is reported as unavailable.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NoChains;
 

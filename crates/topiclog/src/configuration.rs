@@ -1,5 +1,5 @@
-//! The operator's settings for the backend, and the part that is published to clients. The published limits and
-//! retention are the same values that are enforced (CONF-069).
+//! The operator's settings for the backend, and the part that is published to clients. The published limits
+//! and retention are the same values that are enforced (CONF-069).
 
 use conclave_envelope::{Limits, RetentionSeconds};
 use conclave_identity::HandlePolicy;
@@ -21,7 +21,8 @@ pub const DEFAULT_IDENTIFIER: &str = "conclave-local";
 pub const DEFAULT_KEEPALIVE_INTERVAL_MS: u32 = 30_000;
 /// Default time to wait for a Pong, in milliseconds.
 pub const DEFAULT_MAX_PONG_WAIT_MS: u32 = 90_000;
-/// A call needs a few subrequests, and one invocation of a Worker may make 10,000.
+/// The default number of unary calls per WebSocket. Each call needs a few subrequests, and one Worker
+/// invocation is limited to 10,000.
 const DEFAULT_SOCKET_CALLS: u32 = 1_000;
 /// Minimum keepalive interval, in milliseconds. Below it, a stream would be mostly keepalives.
 pub const KEEPALIVE_INTERVAL_MS_MIN: u32 = 100;
@@ -37,48 +38,55 @@ pub struct Configuration {
     /// The deployment's name; clients bind their databases to it, so it never changes. 1 to 256 bytes without
     /// whitespace or control characters.
     pub identifier: String,
-    /// The number of shards of a new deployment, 1 to 1024. Afterwards the deployment record decides, and this is only a
-    /// Worker's first guess.
+    /// The number of shards in a new deployment, from 1 to 1024. Once the deployment exists, its deployment
+    /// record is authoritative and this is only a Worker's initial guess.
     pub shard_count: u32,
-    /// The published limits.
+    /// The limits that are published to clients.
     pub limits: Limits,
-    /// The rate limits of callers.
+    /// The per-caller rate limits.
     pub rates: RateSettings,
-    /// Turns off or raises every rate limit and budget. It does not change the published limits.
+    /// A global adjustment that disables or scales up every rate limit and budget. It does not affect the
+    /// published limits.
     pub limit_scale: Scale,
     /// Minimum time to keep each kind of envelope, in seconds.
     pub retention: RetentionSeconds,
     /// The limits on storage and memory.
     pub budgets: Budgets,
-    /// When old bodies leave their shard.
+    /// The settings for archiving old envelope bodies outside their shard.
     pub archive: ArchiveSettings,
-    /// Where push notifications may go.
+    /// The push notification settings, such as which destinations are allowed.
     pub push: PushSettings,
     /// Whether files are stored, and their limits.
     pub files: FileSettings,
     /// Idle time before a stream sends a keepalive, in milliseconds.
     pub keepalive_interval_ms: u32,
-    /// How long a Ping to a client may go unanswered, in milliseconds (API-257). Longer than the interval above.
+    /// How long to wait for a client to respond to a Ping, in milliseconds (API-257). Longer than
+    /// `keepalive_interval_ms`.
     pub max_pong_wait_ms: u32,
-    /// How many unary calls one WebSocket carries. With 0, all calls use HTTP.
+    /// The maximum number of unary calls that one WebSocket carries. If 0, all calls use HTTP.
     pub socket_calls: u32,
-    /// Maximum bytes a stream queues for a slow client. No environment variable sets it.
+    /// The maximum number of bytes that a stream queues for a slow client. Not configurable through an
+    /// environment variable.
     pub stream_output_bytes_max: usize,
-    /// The most rows in a page of a reshard, at least 1. No environment variable sets it.
+    /// The maximum number of rows in one page that a reshard copies. At least 1. Not configurable through an
+    /// environment variable.
     pub reshard_page_rows: u32,
     /// Timeout of a call to an object or a chain, in milliseconds. A client's deadline can shorten it.
     pub max_call_duration_ms: u32,
-    /// Which handles may be claimed. The minimum length is published; the reserved names are not.
+    /// The policy for which handles may be claimed. The minimum length is published; the reserved names are
+    /// not.
     pub handles: HandlePolicy,
-    /// The lowest client version that may connect, SemVer 2.0.0, or empty.
+    /// The oldest client version that may connect, in SemVer 2.0.0 format, or empty for no minimum.
     pub min_libxmtp_version: String,
-    /// The chains whose wallets can sign, and their nodes.
+    /// The blockchains on which wallet signatures can be verified, and their node URLs.
     pub chains: ChainRoutes,
     /// MLS settings recommended to clients. The backend does not enforce them.
     pub mls: MlsAdvice,
-    /// A label for the latest storage restore, or empty. Each label gives a different Router instance.
+    /// A label for the latest storage restore, or empty. Each distinct label yields a different Router
+    /// instance.
     pub restored: String,
-    /// The published authentication settings. Requests are authenticated before they reach this crate (CONF-068).
+    /// The published authentication settings. Requests are authenticated before they reach this crate
+    /// (CONF-068).
     pub auth: wire::AuthConfiguration,
 }
 
@@ -133,7 +141,8 @@ impl Default for Configuration {
 }
 
 impl Configuration {
-    /// Returns the published configuration (CONF-017), which is constant for the life of a process (CONF-012).
+    /// Returns the published configuration (CONF-017), which is constant for the life of a process
+    /// (CONF-012).
     #[must_use]
     pub fn to_wire(&self) -> wire::GetConfigurationResponse {
         wire::GetConfigurationResponse {

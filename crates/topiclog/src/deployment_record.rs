@@ -1,8 +1,10 @@
-//! The deployment record: the identifier, which never changes; the shard count and slot table, which a reshard or a restore changes;
-//! and the Router instance, which changes when storage is restored to an earlier state. Start at `ensure`.
+//! The deployment record, which holds the identifier (never changes), the shard count and slot table (changed
+//! by a reshard or a restore), and the Router instance (changes when storage is restored to an earlier
+//! state). Start at `ensure`.
 //!
-//! Shard 0 creates the record from its configuration, because it exists at every shard count. The other objects fetch
-//! it from there. From then on the record decides the shard count, whatever the configuration says.
+//! Shard 0, which exists at every shard count, creates the record from its configuration, and the other
+//! objects fetch it from there. From then on the record determines the shard count, regardless of the
+//! configuration.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -29,7 +31,7 @@ pub(crate) const TABLE: &str =
 /// The prefix of every Router instance id.
 pub const ROUTER_INSTANCE_PREFIX: &str = "rti_";
 
-/// Random bytes in a Router instance id.
+/// The number of random bytes in a Router instance id.
 const ROUTER_INSTANCE_BYTES: usize = 16;
 
 /// Timeout for fetching the record from another object, in milliseconds.
@@ -43,7 +45,8 @@ pub(crate) struct DeploymentRecordStore<P> {
     name: ObjectName,
     /// The record as it is stored and sent to other objects.
     record: RefCell<Option<Rc<DeploymentRecord>>>,
-    /// The record in effect, with the Router instance of the latest restore, or why this object cannot use it.
+    /// The effective record, whose Router instance reflects the latest restore, or the reason this object
+    /// cannot use the record.
     current: RefCell<Option<Result<Rc<DeploymentRecord>, Status>>>,
 }
 
@@ -65,7 +68,8 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         })
     }
 
-    /// Returns the record if it fits the configuration. Fetches or creates it on first use.
+    /// Returns the deployment record, fetching or creating it on first use. Fails if it does not match the
+    /// configuration.
     pub(crate) async fn ensure(&self) -> Result<Rc<DeploymentRecord>, Status> {
         if let Some(current) = self.current.borrow().clone() {
             return current;
@@ -76,7 +80,8 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         })
     }
 
-    /// Answers [moved] if the encoded `request` names another shard count than the record.
+    /// Fails with a [moved] error if the encoded `request` assumes a shard count that differs from the
+    /// record's.
     pub(crate) async fn check_count(&self, request: &[u8]) -> Result<(), Status> {
         let Some(named) = moved::named_count(request) else {
             return Ok(());
@@ -87,7 +92,7 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         }
     }
 
-    /// The record's routing. Call [`Self::ensure`] first.
+    /// Returns the topic routing for the record's shard count. Call [`Self::ensure`] first.
     pub(crate) fn routing(&self) -> Result<Routing, Status> {
         let record = self
             .known()
@@ -95,7 +100,7 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         Ok(Routing::initial(record.shard_count))
     }
 
-    /// Returns the record if this object already has it.
+    /// Returns the deployment record if this object has already loaded it and can use it.
     pub(crate) fn known(&self) -> Option<Rc<DeploymentRecord>> {
         self.current.borrow().clone()?.ok()
     }
@@ -104,7 +109,7 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         self.known().map(|record| record.router_instance.clone())
     }
 
-    /// Method "instance".
+    /// Handles the "instance" method, which returns the current Router instance id.
     pub(crate) async fn instance(&self) -> Result<GetInstanceResponse, Status> {
         let router_instance_id = self.ensure().await?.router_instance.clone();
         Ok(GetInstanceResponse { router_instance_id })
@@ -118,14 +123,16 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         })
     }
 
-    /// Checks and stores `record`. If another record was stored meanwhile, returns that one instead.
+    /// Validates and stores `record`. If another record has been stored in the meantime, returns that one
+    /// instead.
     fn keep(&self, record: DeploymentRecord) -> Result<Rc<DeploymentRecord>, Status> {
         if let Some(current) = self.current.borrow().clone() {
             return current;
         }
         let record = Rc::new(record);
         let current = in_effect(&record, &self.configuration)?;
-        // Only a wrong guess leads here. The object stays without a record, so that it can join the deployment later.
+        // This object is not needed at the record's shard count, so the caller must have guessed the count
+        // wrong. Store no record, so that the object can join the deployment later.
         if self.name.is_surplus(record.shard_count) {
             return Err(moved::to(record.shard_count));
         }
@@ -136,7 +143,7 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
     }
 }
 
-/// Asks shard 0 for the record.
+/// Fetches the deployment record from shard 0.
 pub(crate) async fn fetch(platform: &impl Platform) -> Result<DeploymentRecord, Status> {
     let answered = platform
         .call(
@@ -172,8 +179,9 @@ fn to_router_instance(bytes: &[u8]) -> String {
     format!("{ROUTER_INSTANCE_PREFIX}{}", URL_SAFE_NO_PAD.encode(bytes))
 }
 
-/// Derives a new Router instance after a storage restore, so that clients who saw the lost data notice. The other
-/// fields do not change. The derivation is deterministic, so all objects agree without communicating.
+/// Returns `record` with a new Router instance derived from the configured restore label, if there is one, so
+/// that clients that saw the lost data can detect the restore. The other fields are unchanged. The derivation
+/// is deterministic, so all objects agree without communicating.
 fn restored(record: &Rc<DeploymentRecord>, configuration: &Configuration) -> Rc<DeploymentRecord> {
     if configuration.restored.is_empty() {
         return Rc::clone(record);
@@ -189,7 +197,8 @@ fn restored(record: &Rc<DeploymentRecord>, configuration: &Configuration) -> Rc<
     })
 }
 
-/// The record as it applies under `configuration`. Fails if their identifiers differ, and shows both.
+/// Returns the effective record under `configuration`. Fails if the two identifiers differ, with a message
+/// that shows both, or if the slot table does not match this build's routing.
 fn in_effect(
     record: &Rc<DeploymentRecord>,
     configuration: &Configuration,
@@ -208,7 +217,8 @@ fn in_effect(
     Ok(restored(record, configuration))
 }
 
-/// Changes the Router instance in a restored database. An object without a record fetches it later, as usual.
+/// Replaces the Router instance in a restored database. Does nothing if the object has no record yet, because
+/// it will fetch one later as usual.
 pub(crate) fn replace_router_instance(sql: &impl Sql, router_instance: &str) -> Result<(), SqlError> {
     let Some(mut record) = load(sql)? else {
         return Ok(());
@@ -217,7 +227,7 @@ pub(crate) fn replace_router_instance(sql: &impl Sql, router_instance: &str) -> 
     store(sql, &record)
 }
 
-/// Stores `record` with another shard count. The object must restart afterwards.
+/// Stores `record` with a new shard count. The object must restart afterwards.
 pub(crate) fn store_with_count(
     sql: &impl Sql,
     record: DeploymentRecord,

@@ -1,8 +1,9 @@
-//! The Dispatcher object: connects [`conclave_push::Dispatcher`] to storage, the alarm, the shards and the network.
-//! Start at `send_due`.
+//! The Dispatcher object, which sends push notifications. It connects [`conclave_push::Dispatcher`] to
+//! storage, the alarm, the shards and the network. Start at `send_due`.
 //!
-//! Attempts run in the background, and the end of one begins the next. The alarm begins each webhook's attempt (see
-//! [`Moment`]). It also wakes the object for a delivery that is due later, for maintenance, and after a crash.
+//! Delivery attempts run in the background, and each one that finishes starts the next. Webhook attempts are
+//! started only by the alarm (see [`Moment`]). The alarm also wakes the object for deliveries that are due
+//! later, for maintenance, and after a crash.
 
 use std::{
     cell::{Cell, RefCell},
@@ -35,15 +36,16 @@ use crate::{
     storage::{self, OpenError},
 };
 
-/// How long a shard may take to answer, in milliseconds.
+/// The timeout for a call to a shard, in milliseconds.
 const CALL_DEADLINE_MS: u32 = 10_000;
-/// How long after a failure of the database the alarm tries again, in milliseconds.
+/// The delay before the alarm retries after a database error, in milliseconds.
 const RETRY_MS: u64 = 5_000;
 
 pub(crate) struct DispatcherObject<P> {
     platform: P,
     rules: conclave_push::Dispatcher,
-    /// Read from shard 0 at its first use. After a reshard, a shard's answer *moved* corrects it.
+    /// The cached shard count, fetched from shard 0 on first use. After a reshard, it is updated from a
+    /// shard's *moved* error, which carries the new count.
     shard_count: Cell<Option<u32>>,
     randomness: RefCell<PlatformRandomness<P>>,
 }
@@ -71,7 +73,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         }))
     }
 
-    /// Runs a method called by [`Platform::call`].
+    /// Handles a call that arrives through [`Platform::call`], then starts any deliveries that are due.
     pub(crate) async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
         let result = self.dispatch(method, request).await;
         self.send_due(Moment::Other);
@@ -81,7 +83,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         })
     }
 
-    /// Runs a command of the operator.
+    /// Runs an operator command. Only `EraseUser` is supported.
     pub(crate) fn operate(self: &Rc<Self>, command: &Command) -> Result<Body, Status> {
         let Command::EraseUser { user, .. } = command else {
             return Err(command.not_served());
@@ -96,7 +98,8 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         erased.map(|()| Body::default()).map_err(from_sql_error)
     }
 
-    /// Handles the alarm. It waits for nothing, because the next alarm, and so the next webhook, would wait too.
+    /// Handles the alarm: runs maintenance and starts the deliveries that are due. Awaits nothing, because
+    /// that would delay the next alarm, and with it the next webhook.
     pub(crate) fn alarm(self: &Rc<Self>) -> Result<(), Status> {
         let unwatched = self.rules.run_maintenance(self.platform.sql(), self.now_ms());
         self.send_due(Moment::StartOfAlarm);
@@ -107,7 +110,8 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         Ok(())
     }
 
-    /// Tells the shards to cease watching. After a failure, the next maintenance tries again.
+    /// Tells the shards to stop watching the topics in `unwatched`. The next maintenance run retries any that
+    /// fail.
     async fn unwatch(self: &Rc<Self>, unwatched: &Watch) {
         let answers = self.call_shards("unwatch", unwatched).await;
         for (part, _) in answers.iter().flatten().filter(|(_, answer)| answer.is_ok()) {
@@ -146,7 +150,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         let running = self
             .rules
             .begin_update(self.platform.sql(), update, self.now_ms())?;
-        // Sets the alarm for maintenance, which cleans up if this update never ends.
+        // Set the maintenance alarm, so that this update is cleaned up if it never completes.
         self.send_due(Moment::Other);
         let count = self.shard_count.get();
         let mut answers = self.call_shards("watch", running.watch()).await;
@@ -162,7 +166,8 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             .end_update(self.platform.sql(), (update, running), &heads, self.now_ms())
     }
 
-    /// Sends each shard its part of `watch`. Returns the parts with their answers.
+    /// Splits the topics of `watch` by shard and calls `method` on each shard concurrently. Returns each
+    /// shard's part of `watch` together with its response.
     async fn call_shards(
         &self,
         method: &str,
@@ -206,7 +211,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         Ok(Routing::initial(shard_count))
     }
 
-    /// Begins every attempt that can begin now, and sets the alarm for the rest.
+    /// Starts every delivery attempt that can start now, and sets the alarm for the rest.
     fn send_due(self: &Rc<Self>, moment: Moment) {
         let now_ms = self.now_ms();
         if let Some(at_ms) = self
@@ -217,7 +222,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
         }
     }
 
-    /// Returns the time for the alarm.
+    /// Spawns every delivery attempt that can start now. Returns when the alarm must fire next, if at all.
     fn begin_attempts(self: &Rc<Self>, now_ms: u64, moment: Moment) -> Result<Option<u64>, SqlError> {
         let sql = self.platform.sql();
         let begin = || {

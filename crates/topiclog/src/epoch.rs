@@ -1,9 +1,9 @@
 //! The rule that exempts a conversation's latest post from retention.
 //!
-//! Members lock the first proposal that they read for a position, and a lock never expires. If retention deleted that
-//! proposal, a returning member could lock a different one, and neither could ever be certified. Clients therefore write
-//! the post's position into the frame's `epoch` field, and the [sweep](crate::shard::retention) spares the envelopes
-//! with the highest epoch on each topic.
+//! Members lock the first proposal that they read for a position, and a lock never expires. If retention
+//! deleted that proposal, a returning member could lock a different one, and neither could ever be certified.
+//! Clients therefore write the post's position into the frame's `epoch` field, and the
+//! [sweep](crate::shard::retention) spares the envelopes with the highest epoch on each topic.
 
 use conclave_envelope::mls::{ContentType, Framing};
 use conclave_proto::{
@@ -20,7 +20,8 @@ use prost::Message as _;
 pub struct Epoch(u64);
 
 impl Epoch {
-    /// Reads the epoch from the `data` of a group message, clamped to the largest integer that a shard can store.
+    /// Reads the epoch from the `data` of a group message, clamped to the largest integer that a shard can
+    /// store.
     ///
     /// Returns 0 for anything but a conversation frame, so XMTP's own group messages are never spared.
     #[must_use]
@@ -33,7 +34,8 @@ impl Epoch {
         }
     }
 
-    /// Returns whether an envelope with this epoch is kept after it expires, given the highest epoch on its topic.
+    /// Returns whether an envelope with this epoch is kept after it expires, given the highest epoch on its
+    /// topic.
     #[must_use]
     pub fn is_spared(self, highest_on_topic: Self) -> bool {
         self.0 != 0 && self >= highest_on_topic
@@ -46,7 +48,8 @@ impl Epoch {
         }
         match ClientEnvelope::decode(envelope.body.clone()).map(|decoded| decoded.payload) {
             Ok(Some(Payload::GroupMessage(message))) => Self::of_frame(&message.data),
-            // Expected: admission gives this retention class only to group messages that it has decoded.
+            // Expected: admission assigns this retention class only to group messages that it has decoded
+            // successfully.
             _ => Self::default(),
         }
     }

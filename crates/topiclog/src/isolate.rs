@@ -1,4 +1,4 @@
-//! State that one process shares between requests. Losing it costs time and resets the rate limits.
+//! State shared by all requests in one process. Losing it only costs time and resets the rate limits.
 
 use std::{
     cell::{Cell, OnceCell, RefCell},
@@ -18,14 +18,15 @@ use crate::{
 /// Size of the cache of verified association states, in bytes. Enough for a few thousand inboxes.
 const STATE_CACHE_BYTES: usize = 8 << 20;
 
-/// The cache and the chains shared by every [`crate::Backend`] in a process.
+/// The state shared by every [`crate::Backend`] in a process: caches, rate limits, metrics and the client for
+/// EVM chains.
 #[derive(Debug)]
 pub struct Isolate {
     callers: OnceCell<Rc<RefCell<Callers>>>,
     activity: Activity,
     states: RefCell<StateCache>,
     chains: Rc<dyn Chains>,
-    /// Created by the first call, which knows the configuration.
+    /// The process's quotas. Initialised on the first call, when the configuration is available.
     pub(crate) quotas: OnceCell<Quotas>,
     /// The shard count to route by. `None` while the configured count is the best guess.
     pub(crate) shard_count: Cell<Option<u32>>,
@@ -56,13 +57,13 @@ impl Isolate {
         &self.states
     }
 
-    /// Returns the counts for the metrics.
+    /// Returns the activity counters that the metrics report.
     #[must_use]
     pub const fn activity(&self) -> &Activity {
         &self.activity
     }
 
-    /// Returns the deployment's chains.
+    /// Returns the client that checks wallet signatures on the deployment's EVM chains.
     #[must_use]
     pub fn chains(&self) -> &dyn Chains {
         &*self.chains

@@ -6,12 +6,12 @@ use conclave_identity::{
     lookup::{IdentifierKey, LookupKind},
 };
 
-/// The key of the claim on a handle.
+/// Returns the storage key for the claim on `handle`.
 pub(crate) fn of_handle(handle: &Handle) -> Bytes {
     tagged("handle", handle.as_str().as_bytes())
 }
 
-/// The key of the associations of an identifier.
+/// Returns the storage key for the inbox associations of `identifier`.
 pub(crate) fn of_identifier(identifier: &IdentifierKey) -> Bytes {
     let tag = match identifier.kind {
         LookupKind::Ethereum => "ethereum",

@@ -1,35 +1,38 @@
 #![forbid(unsafe_code)]
-//! The backend: the sequencer, the topic shards, publish, reads and subscriptions.
+//! The backend's logic: the sequencer, the topic shards, publishing, reads and subscriptions.
 //!
-//! *The contract* is XMTP's Backend API contract. `docs/specifications.md` links it, and explains ids such as API-220.
+//! *The contract* is XMTP's Backend API contract. `docs/specifications.md` links to it and explains ids such
+//! as API-220.
 //!
-//! The code is single-threaded, async and generic over a [`platform::Platform`], so it runs both on Cloudflare and in
-//! the simulation.
+//! The code is single-threaded, async and generic over a [`platform::Platform`], so it runs both on
+//! Cloudflare and in the simulation.
 //!
 //! - [`platform`]: the traits that a runtime must implement;
 //! - [`configuration`]: the operator's settings and their published form;
 //! - [`budgets`]: the limits on storage and memory;
-//! - [`backend`]: handles each RPC in the Worker by calling the objects. Start here;
-//! - [`chains`], [`chain_routes`]: the interface for wallet checks, and the nodes of each chain;
+//! - [`backend`]: handles each RPC in the Worker by calling the Durable Objects. Start here;
+//! - [`chains`], [`chain_routes`]: the interface for wallet verification, and each blockchain's nodes;
 //! - [`isolate`]: the state that a process keeps between requests;
-//! - `callers`: the part of that state that counts and checks callers;
-//! - [`evm`]: verifies wallet signatures on the nodes of EVM chains;
-//! - [`session`]: a client's stream, run by the Worker over message streams to the shards;
-//! - [`shard`]: the object that stores and orders topics;
-//! - [`Epoch`]: decides which expired envelopes of a conversation a shard keeps;
-//! - [`archive`]: stores old bodies outside their shard;
+//! - `callers`: the part of that state that meters and checks callers;
+//! - [`evm`]: verifies wallet signatures against the nodes of EVM chains;
+//! - [`session`]: a client's stream, which the Worker serves over message streams to the shards;
+//! - [`shard`]: the object that stores topics and orders their envelopes;
+//! - [`Epoch`]: decides which of a conversation's expired envelopes a shard retains;
+//! - [`archive`]: stores old envelope bodies outside their shard;
 //! - [`files`]: stores the files that clients attach to their posts;
 //! - [`sequencer`]: the object that allocates sequence ids;
 //! - `dispatcher`: the object that sends push notifications;
-//! - [`host`]: runs an object, and backs up and restores its database; [`command`]: the operator's commands;
-//! - [`reshard`]: the stages in which a deployment gets more shards;
+//! - [`host`]: runs an object, and backs up and restores its database;
+//! - [`command`]: the operator's commands;
+//! - [`reshard`]: the stages of adding shards to a deployment;
 //! - [`activity`]: counts events for the metrics;
-//! - [`routing`]: maps topics to shards; [`moved`]: corrects a Worker that assumes the wrong number of them;
-//! - [`deployment_record`]: the identifier, the shard count and the Router instance;
+//! - [`routing`]: maps topics to shards;
+//! - [`moved`]: corrects a Worker that assumes the wrong shard count;
+//! - [`deployment_record`]: the deployment's identifier, shard count and Router instance;
 //! - [`placement`]: selects the shards for a publish;
-//! - `keys`: the keys for handles and identifiers;
+//! - `keys`: the storage keys for handles and identifiers;
 //! - `oversize`: the errors for a read that is too large;
-//! - [`answer`]: how objects answer calls.
+//! - [`answer`]: the encoding of an object's reply to a call.
 
 pub mod activity;
 pub mod answer;
@@ -73,5 +76,5 @@ pub use session::{Requests, ShardLinks, StreamSession};
 pub use shard::Shard;
 pub use status::busy;
 
-/// The version of this build, as published.
+/// The version that this build reports to clients.
 pub const SERVER_VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -26,7 +26,7 @@ pub(crate) fn build(
     }
 }
 
-/// Empty if the envelope has no topic. No real topic is empty.
+/// Returns the envelope's topic, or an empty slice if it has none. A real topic is never empty.
 pub(crate) fn topic_of(stored: &StoredEnvelope) -> &[u8] {
     let topic = stored.meta.as_ref().and_then(|meta| meta.topic.as_ref());
     topic.map_or(&[], |topic| &topic.topic)

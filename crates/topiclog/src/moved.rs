@@ -1,7 +1,7 @@
 //! How a Worker and an object agree on the shard count (docs/decisions/0004-cross-shard-publish.md).
 //!
-//! Each request names the count that it was routed by. If the deployment record has another count, the object does
-//! nothing and answers *moved*, with the right count.
+//! Each request carries the shard count that was used to route it. If the deployment record has a different
+//! count, the object rejects the request with a *moved* error that contains the correct count.
 
 use conclave_grpc_web::Status;
 use prost::Message;
@@ -10,35 +10,39 @@ use crate::routing::{Routing, SHARD_COUNT_MAX};
 
 const MOVED_TYPE_URL: &str = "type.googleapis.com/conclave.internal.v1.ShardCount";
 
-/// The most bytes that [`name_count`] adds.
+/// The maximum number of bytes that [`name_count`] appends to a request.
 pub(crate) const COUNT_BYTES_MAX: usize = 4;
 
-/// A field that can follow any request. No request has a field with this number, so its own decoder skips it.
+/// A protobuf field with the shard count, which can be appended to any request. No request uses this field
+/// number, so the request's own decoder skips it.
 #[derive(Message)]
 struct ShardCount {
     #[prost(uint32, tag = "2047")]
     count: u32,
 }
 
-/// Appends the count of `routing` to an encoded request.
+/// Appends the shard count of `routing` to an encoded request, so that the receiving object can detect stale
+/// routing.
 pub fn name_count(request: &mut Vec<u8>, routing: &Routing) {
     request.reserve_exact(COUNT_BYTES_MAX);
     let count = routing.shard_count();
     ShardCount { count }.encode_raw(request);
 }
 
-/// How many bytes of an encoded request are its count.
+/// Returns how many bytes of an encoded request are taken up by the appended shard count.
 pub(crate) fn count_bytes(request: &[u8]) -> usize {
     ShardCount::decode(request).map_or(0, |count| count.encoded_len())
 }
 
-/// The count that an encoded request names. A request that no topic has routed may name none.
+/// Returns the shard count appended to an encoded request, if there is a valid one. A request that was not
+/// routed by topic may omit it.
 pub(crate) fn named_count(request: &[u8]) -> Option<u32> {
     let ShardCount { count } = ShardCount::decode(request).ok()?;
     (1..=SHARD_COUNT_MAX).contains(&count).then_some(count)
 }
 
-/// The answer to a request that was not routed by `count`. It is UNAVAILABLE, so a client that gets it retries.
+/// Builds the *moved* error, which tells the caller to route by the shard count `count` instead. The code is
+/// UNAVAILABLE, so a client that receives it retries.
 pub(crate) fn to(count: u32) -> Status {
     Status::unavailable(format!(
         "the call went to the wrong object, because the shard count is {count}"
@@ -46,7 +50,8 @@ pub(crate) fn to(count: u32) -> Status {
     .with_detail(MOVED_TYPE_URL, ShardCount { count }.encode_to_vec())
 }
 
-/// The deployment's shard count, if `status` is the answer *moved*.
+/// Returns the deployment's actual shard count if `status` is a *moved* error, which rejects a request routed
+/// by the wrong count.
 #[must_use]
 pub fn count_in(status: &Status) -> Option<u32> {
     named_count(&status.detail(MOVED_TYPE_URL)?)

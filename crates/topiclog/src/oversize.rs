@@ -1,26 +1,28 @@
-//! The errors for a read that is too large: a shard's refusal to the Worker, and the Worker's to the client.
+//! The errors for a read that is too large: the one that a shard returns to the Worker, and the one that the
+//! Worker returns to the client.
 
 use conclave_grpc_web::Status;
 use prost::Message as _;
 
 use crate::answer::decode_message;
 
-/// The type of the status detail that carries the size.
+/// The type URL of the status detail that carries the size of an oversized read.
 const DETAIL: &str = "type.googleapis.com/conclave.internal.v1.Oversize";
 
-/// A shard has loaded nothing, because the bodies exceed the `max_bytes` of the request.
+/// A shard's rejection of a read whose envelope bodies exceed the request's `max_bytes`. Nothing was loaded.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub(crate) struct Oversize {
     /// The total size of the bodies, including archived ones.
     #[prost(uint64, tag = "1")]
     pub(crate) bytes: u64,
-    /// How many envelopes the page has. 0 for a read without a limit.
+    /// The number of envelopes in the requested page, or 0 for a read that has no page limit.
     #[prost(uint64, tag = "2")]
     pub(crate) count: u64,
 }
 
 impl Oversize {
-    /// Separates this refusal from the other errors of a call to a shard.
+    /// Moves an `Oversize` rejection from a shard call's error into the inner `Result`. Other errors stay in
+    /// the outer one.
     pub(crate) fn catch<T>(result: Result<T, Status>) -> Result<Result<T, Self>, Status> {
         result
             .map(Ok)

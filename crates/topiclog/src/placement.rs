@@ -1,13 +1,14 @@
-//! Finds the shard of each item of a publish.
+//! Determines which shard each item of a publish belongs to.
 //!
-//! The Worker picks the shard to call from this, and that shard splits the publish by it. The two must agree, so no
-//! other code lists the keys of a request.
+//! The Worker uses the result to choose the shard to call, and that shard uses it to split the publish. The
+//! two must agree, so no other code enumerates the keys of a request.
 
 use conclave_proto::conclave::internal::v1::StoreRequest;
 
 use crate::routing::Routing;
 
-/// The shard of each item of a [`StoreRequest`]. Each list has the order of the request's list of the same name.
+/// The shard of each item in a [`StoreRequest`]. Each list is in the same order as the request's list of the
+/// same name.
 #[derive(Debug)]
 pub struct Placement {
     pub(crate) envelopes: Vec<u32>,
@@ -17,10 +18,10 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// Places every item of `request`.
+    /// Computes the shard of every item in `request`.
     #[must_use]
     pub fn of(request: &StoreRequest, routing: &Routing) -> Self {
-        // Without `..`, so that a new field does not compile until it is handled here.
+        // Destructure without `..`, so that adding a field is a compile error until it is handled here.
         let StoreRequest {
             envelopes,
             preconditions,
@@ -46,13 +47,14 @@ impl Placement {
         }
     }
 
-    /// The shard that receives and coordinates the publish: the lowest one with an item, or 0 for an empty publish.
+    /// Returns the shard that receives and coordinates the publish: the lowest-numbered shard with an item,
+    /// or 0 for an empty publish.
     #[must_use]
     pub fn home(&self) -> u32 {
         self.shards().min().unwrap_or(0)
     }
 
-    /// Whether `shard` can store the publish without any other shard.
+    /// Returns whether every item belongs to `shard`, which can then store the publish on its own.
     pub(crate) fn is_all_on(&self, shard: u32) -> bool {
         self.shards().all(|other| other == shard)
     }

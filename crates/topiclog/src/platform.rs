@@ -1,8 +1,8 @@
-//! The traits a runtime must implement for `topiclog`: calls between objects, time, randomness, storage and sockets.
-//! Start at `Platform`.
+//! The traits a runtime must implement for `topiclog`: calls between objects, time, randomness, storage and
+//! sockets. Start at `Platform`.
 //!
-//! `edge` implements them on Workers and Durable Objects; the tests and the simulation do so natively. All code is
-//! single-threaded: futures are not `Send`, and state lives in cells.
+//! `edge` implements them on Workers and Durable Objects; the tests and the simulation do so natively. All
+//! code is single-threaded: futures are not `Send`, and state lives in cells.
 
 use std::{
     fmt,
@@ -17,32 +17,32 @@ use conclave_sql::Sql;
 
 use crate::answer::{self, Answered};
 
-/// The objects of a deployment, by role.
+/// Identifies one of a deployment's Durable Objects by its role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum ObjectName {
     /// Allocates sequence ids. With a single shard, [`ObjectName::Shard`] 0 does this instead.
     Sequencer,
-    /// Stores the topics of one shard; the number is below the shard count.
+    /// Stores the topics of one shard. The index is less than the shard count.
     Shard(u32),
-    /// Stores the subscriptions to push notifications, and sends them.
+    /// Stores push subscriptions and sends push notifications.
     Dispatcher,
     /// Registers agents.
     Registry,
-    /// Stores old bodies of one shard, where no bucket is bound.
+    /// Stores one shard's archived envelope bodies when no storage bucket is bound.
     Archive {
-        /// The number of the shard.
+        /// The index of the shard that the archive belongs to.
         shard: u32,
-        /// The number among that shard's archive objects, from 0.
+        /// The zero-based index of this object among the shard's archive objects.
         volume: u32,
     },
-    /// Lists the files, and writes and reads their pieces.
+    /// Keeps the index of uploaded files, and reads and writes their contents.
     Files,
-    /// Stores pieces of files, where no bucket is bound. The number is from 0.
+    /// Stores pieces of uploaded files when no storage bucket is bound. Volumes are numbered from 0.
     FileVolume(u32),
 }
 
 impl ObjectName {
-    /// Whether this is a shard or the Sequencer, and a deployment of `shard_count` shards does not use it.
+    /// Returns whether this is a shard or Sequencer that a deployment with `shard_count` shards does not use.
     pub(crate) const fn is_surplus(self, shard_count: u32) -> bool {
         match self {
             Self::Shard(index) => index >= shard_count,
@@ -51,7 +51,7 @@ impl ObjectName {
         }
     }
 
-    /// The inverse of `to_string`. `None` for a name of no object.
+    /// Parses a name produced by `to_string`. Returns `None` if it is not a valid object name.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
         if let Some(numbers) = name.strip_prefix("archive-") {
@@ -73,7 +73,7 @@ impl ObjectName {
         }
     }
 
-    /// The object that acts as the Sequencer of `shard_count` shards.
+    /// Returns the object that allocates sequence ids in a deployment with `shard_count` shards.
     pub(crate) const fn sequencer(shard_count: u32) -> Self {
         match shard_count {
             1 => Self::Shard(0),
@@ -82,7 +82,7 @@ impl ObjectName {
     }
 }
 
-/// The name under which the object is stored and backed up. It must never change.
+/// Formats the name under which the object is stored and backed up. These names must never change.
 impl fmt::Display for ObjectName {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -97,10 +97,10 @@ impl fmt::Display for ObjectName {
     }
 }
 
-/// A transport failure in a call to an object. Application errors are encoded in the answer instead.
+/// A transport failure in a call to an object. Application errors are encoded in the response instead.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    /// The answer did not come in time. The call may have run.
+    /// The call timed out. It may still have run.
     #[error("the call did not answer within {deadline_ms} ms")]
     DeadlineExceeded {
         /// The deadline that passed, in milliseconds.
@@ -123,16 +123,16 @@ pub trait Platform: Clone + 'static {
     /// An open message stream to a shard.
     type Upstream: Upstream;
 
-    /// Whether the platform can serve requests, for example whether it has its authentication keys (OPS-005). Only
-    /// health checks call this.
+    /// Returns whether the platform is ready to serve requests, for example whether it has its authentication
+    /// keys (OPS-005). Used only by health checks.
     async fn is_ready(&self) -> bool {
         true
     }
 
-    /// Nanoseconds since the Unix epoch. May jump in both directions.
+    /// Returns the current time, in nanoseconds since the Unix epoch. The clock may jump in either direction.
     fn now_ns(&self) -> u64;
 
-    /// Fills `bytes` with unpredictable randomness.
+    /// Fills `bytes` with unpredictable random data.
     fn random(&self, bytes: &mut [u8]);
 
     /// Calls `method` on another object and returns an encoded `conclave.internal.v1.Answer`.
@@ -152,7 +152,8 @@ pub trait Platform: Clone + 'static {
     /// A response that is forwarded to the client unchanged.
     type Passed: Passed;
 
-    /// Like [`Platform::call`], for a response that is only forwarded. The platform can avoid copying it.
+    /// Like [`Platform::call`], but for a response that is forwarded to the client unchanged, so the platform
+    /// can avoid copying it.
     ///
     /// # Errors
     /// [`CallError`]: the call may or may not have run.
@@ -176,9 +177,9 @@ pub trait Platform: Clone + 'static {
     /// [`CallError`] when the shard cannot be reached.
     async fn connect(&self, shard: u32) -> Result<Self::Upstream, CallError>;
 
-    /// Resolves after `milliseconds`. Never used inside a shard, which must be able to sleep.
+    /// Resolves after `milliseconds`. Never used inside a shard, which must be able to hibernate.
     ///
-    /// A delay of 0 lets the platform serve other calls first.
+    /// A delay of 0 yields, so that the platform can serve other calls first.
     async fn delay(&self, milliseconds: u32);
 
     /// Runs `task` in the background. The task outlives the caller's request.
@@ -187,7 +188,7 @@ pub trait Platform: Clone + 'static {
 
 /// An encoded response message, possibly in a buffer that the platform owns.
 pub trait Passed: From<Bytes> {
-    /// Its length in bytes.
+    /// Returns the length of the encoded response, in bytes.
     fn length(&self) -> usize;
 }
 
@@ -199,11 +200,13 @@ impl Passed for Bytes {
 
 /// The Worker's end of a message stream to a shard. Dropping it must close the stream without another poll.
 pub trait Upstream: 'static {
-    /// Queues a message. Does nothing on a broken stream; [`Upstream::poll_receive`] reports the break.
+    /// Queues a message for the shard. Does nothing if the stream is broken, which [`Upstream::poll_receive`]
+    /// reports instead.
     fn send(&self, message: Vec<u8>);
 
-    /// Polls for the next message, or `None` if the stream has ended for any reason. If pending, wakes the latest waker
-    /// on new input. A message is consumed only when it is returned, so none is lost.
+    /// Polls for the next message, yielding `None` if the stream has ended for any reason. After returning
+    /// `Pending`, wakes the most recent waker when input arrives. A message is consumed only when it is
+    /// returned, so none is lost.
     fn poll_receive(&mut self, context: &mut Context<'_>) -> Poll<Option<Vec<u8>>>;
 }
 
@@ -211,43 +214,46 @@ pub trait Upstream: 'static {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct SocketId(pub u64);
 
-/// One object's own folder in a store of files, such as R2.
+/// An object's own folder in a blob store such as R2.
 ///
-/// Every method has a deadline. It fails with a [`CallError`], and may then still take effect.
+/// Every method has a timeout. An operation that fails with a [`CallError`] may still take effect.
 #[allow(async_fn_in_trait, reason = "as for Platform")]
 pub trait Bucket {
     /// Writes a file, and resolves when it is durable.
     async fn put(&self, name: &str, data: Bytes) -> Result<(), CallError>;
 
-    /// Reads `length` bytes from `start`. `None` if there is no such file.
+    /// Reads `length` bytes of a file, starting at offset `start`. Returns `None` if the file does not exist.
     async fn get(&self, name: &str, start: u64, length: u64) -> Result<Option<Bytes>, CallError>;
 
     /// Deletes a file, if it exists.
     async fn delete(&self, name: &str) -> Result<(), CallError>;
 
-    /// Lists up to `limit` names above `after`, in ascending order. Empty only at the end.
+    /// Lists up to `limit` file names that sort after `after`, in ascending order. The result is empty only
+    /// when no names remain.
     async fn list(&self, after: &str, limit: u32) -> Result<Vec<String>, CallError>;
 }
 
 /// The extra runtime services of an object: storage, alarms and sockets.
 ///
-/// The platform delays all output (answers, calls, stream messages) until every earlier write is durable, like a
-/// Durable Object's output gate. If the object crashes first, the output is lost with the writes.
+/// The platform delays all output (answers, calls, stream messages) until every earlier write is durable,
+/// like a Durable Object's output gate. If the object crashes first, the output is lost with the writes.
 #[allow(async_fn_in_trait, reason = "as for Platform")]
 pub trait ObjectPlatform: Platform {
     /// The object's database.
     type Sql: Sql;
 
-    /// The object's database.
+    /// Returns the object's database.
     fn sql(&self) -> &Self::Sql;
 
     /// The object's folder in the deployment's bucket.
     type Bucket: Bucket;
 
-    /// The folder of the shard `lender`, or else the object's own. `None` if no bucket is bound.
+    /// Returns the bucket folder of the shard `lender`, or this object's own folder if `lender` is `None`.
+    /// Returns `None` if no bucket is bound.
     fn bucket(&self, lender: Option<u32>) -> Option<Self::Bucket>;
 
-    /// Returns the pool of all objects that share this object's memory. The first of them supplies it as `own`.
+    /// Returns the memory pool common to all objects that share memory with this one. The first of them to
+    /// call this supplies the pool as `own`.
     fn shared_memory(&self, own: Pool) -> Pool {
         own
     }
@@ -255,15 +261,15 @@ pub trait ObjectPlatform: Platform {
     /// Resolves when everything written so far is durable.
     ///
     /// # Errors
-    /// When the writes were lost; the object is about to be restarted.
+    /// Fails if the writes were lost, in which case the object is about to be restarted.
     async fn sync(&self) -> Result<(), CallError>;
 
     /// Schedules [`crate::host::Host::alarm`] for `at_ms` since the Unix epoch, unless an earlier alarm
     /// is set. The alarm may run late or more than once, but runs at least once.
     fn set_alarm(&self, at_ms: u64);
 
-    /// Sends a request to another server, and returns the status of its answer. `None` if no answer came within
-    /// `deadline_ms`, or the address is not public (PUSH-256).
+    /// Sends a POST request to an external server, and returns the response's HTTP status. Returns `None` if
+    /// no response arrives within `deadline_ms`, or if the address is not public (PUSH-256).
     async fn post(&self, post: Post, deadline_ms: u32) -> Option<u16>;
 
     /// Sends a message on one of this object's streams. Does nothing if the stream has ended.
@@ -279,7 +285,8 @@ pub trait ObjectPlatform: Platform {
     /// Lists this object's open streams, including those accepted before it hibernated.
     fn sockets(&self) -> Vec<SocketId>;
 
-    /// Replaces a stream's attachment: at most 2,000 bytes that last as long as the stream, even if the object hibernates.
+    /// Replaces a stream's attachment: at most 2,000 bytes that last as long as the stream, even if the
+    /// object hibernates.
     fn attach(&self, socket: SocketId, attachment: Option<&[u8]>);
 
     /// Returns a stream's attachment, if it has one.

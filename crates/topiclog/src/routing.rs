@@ -1,14 +1,16 @@
-//! Maps topics to shards. A topic hashes to one of 1024 slots, and its shard is that slot modulo the shard count.
+//! Maps topics to shards. A topic hashes to one of 1024 slots, and its shard is that slot modulo the shard
+//! count.
 
 use sha2::{Digest as _, Sha256};
 
-/// How many slots topics are spread over.
+/// The number of hash slots that topics are distributed over.
 pub const SLOT_COUNT: u16 = 1024;
 
-/// The largest shard count: one slot each.
+/// The maximum shard count, at which each shard has exactly one hash slot.
 pub const SHARD_COUNT_MAX: u32 = SLOT_COUNT as u32;
 
-/// The slot of a topic: the first eight bytes of its SHA-256, big-endian, modulo [`SLOT_COUNT`].
+/// Returns the hash slot of a topic: the first eight bytes of its SHA-256, read as a big-endian integer,
+/// modulo [`SLOT_COUNT`].
 #[must_use]
 pub fn slot_of(topic: &[u8]) -> u16 {
     let digest = Sha256::digest(topic);
@@ -18,21 +20,22 @@ pub fn slot_of(topic: &[u8]) -> u16 {
     u16::try_from(slot).unwrap_or_default()
 }
 
-/// Places topics on a given number of shards.
+/// Maps topics to shards for a given shard count.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Routing {
     shard_count: u16,
 }
 
 impl Routing {
-    /// The routing of a deployment with `shard_count` shards, 1 to [`SHARD_COUNT_MAX`].
+    /// Creates the routing for a deployment with `shard_count` shards. The count is clamped to between 1 and
+    /// [`SHARD_COUNT_MAX`].
     #[must_use]
     pub fn initial(shard_count: u32) -> Self {
         let shard_count = u16::try_from(shard_count.clamp(1, SHARD_COUNT_MAX)).unwrap_or(SLOT_COUNT);
         Self { shard_count }
     }
 
-    /// The number of shards.
+    /// Returns the number of shards.
     #[must_use]
     pub fn shard_count(&self) -> u32 {
         self.shard_count.into()
@@ -42,13 +45,14 @@ impl Routing {
     #[must_use]
     pub fn shard_of(&self, topic: &[u8]) -> u32 {
         match self.shard_count {
-            // Saves the hash.
+            // With a single shard, there is no need to hash the topic.
             1 => 0,
             count => (slot_of(topic) % count).into(),
         }
     }
 
-    /// The slot table of the deployment record: the shard of each slot in order, as two big-endian bytes.
+    /// Encodes the slot table for the deployment record: each slot's shard as two big-endian bytes, in slot
+    /// order.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         (0..SLOT_COUNT)

@@ -25,7 +25,8 @@ pub(crate) fn from_sql_error(error: SqlError) -> Status {
     }
 }
 
-/// The refusal for a caller that has too much under way. Calls end soon, so the delay is short.
+/// Returns the rate-limit status for a caller that has too much work in flight. The retry delay is short,
+/// because calls finish quickly.
 #[must_use]
 pub fn busy(category: &str) -> Status {
     const DELAY_MS: u64 = 1_000;

@@ -1,10 +1,11 @@
-//! Brings an object's database up to date, and turns a failure into the status for its callers.
+//! Migrates an object's database to the current schema, and converts a failure into a gRPC status for the
+//! object's callers.
 
 use conclave_grpc_web::Status;
 pub(crate) use conclave_sql::Schema;
 use conclave_sql::{MigrationError, Sql, SqlError};
 
-/// Why an object cannot be opened.
+/// The error returned when an object's database cannot be opened or migrated.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the storage of the object cannot be opened: {0}")]
 pub struct OpenError(MigrationError);
@@ -22,7 +23,7 @@ impl From<OpenError> for Status {
     }
 }
 
-/// Takes the database to the current version of `schema`.
+/// Migrates the database to the current version of `schema`.
 pub(crate) fn migrate(sql: &impl Sql, schema: &Schema) -> Result<(), OpenError> {
     schema.migrate(sql).map_err(OpenError)
 }

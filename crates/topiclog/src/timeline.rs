@@ -1,25 +1,28 @@
-//! A hybrid logical clock, which gives each publish a later `server_ns` than the one before
+//! A hybrid logical clock, which gives each publish a later `server_ns` than the previous one
 //! (docs/decisions/0051-two-editions.md).
 //!
-//! XMTP clients sort and page messages by that time alone. The platform's clock counts milliseconds and can be set back.
+//! XMTP clients sort and page messages by that timestamp alone, and the platform's clock has only millisecond
+//! resolution and can be set back.
 
-/// How far a time may lie ahead of the clock and still count, in nanoseconds: one day. Without this limit, one reading
-/// of a clock that is wrong by years would date every later publish, and put off its expiry.
+/// How far a timestamp may be ahead of the clock before it is ignored, in nanoseconds (one day). Without this
+/// limit, a single clock reading that is wrong by years would skew the timestamp of every later publish and
+/// delay its expiry.
 const LEAD_NS_MAX: u64 = 24 * 60 * 60 * 1_000_000_000;
 
-/// Remembers the latest time in use. All times are in nanoseconds since the Unix epoch.
+/// A hybrid logical clock that tracks the latest timestamp in use. All times are in nanoseconds since the
+/// Unix epoch.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Timeline {
     latest_ns: u64,
 }
 
 impl Timeline {
-    /// The first time from `now_ns` on that is later than every time in use.
+    /// Returns the earliest time at or after `now_ns` that is later than every timestamp in use.
     pub(crate) fn next_ns(self, now_ns: u64) -> u64 {
         now_ns.max(self.latest_ns(now_ns).saturating_add(1))
     }
 
-    /// The latest time in use, or 0 if it lies too far ahead of `now_ns`.
+    /// Returns the latest timestamp in use, or 0 if it is implausibly far ahead of `now_ns`.
     pub(crate) fn latest_ns(self, now_ns: u64) -> u64 {
         if is_plausible(self.latest_ns, now_ns) {
             self.latest_ns
@@ -28,14 +31,14 @@ impl Timeline {
         }
     }
 
-    /// Records that `used_ns` is in use, unless it lies too far ahead of `now_ns`.
+    /// Records that the timestamp `used_ns` is in use, unless it is implausibly far ahead of `now_ns`.
     pub(crate) fn note(&mut self, used_ns: u64, now_ns: u64) {
         if is_plausible(used_ns, now_ns) {
             self.latest_ns = self.latest_ns(now_ns).max(used_ns);
         }
     }
 
-    /// Takes `count` consecutive times from `now_ns` on, and returns the first.
+    /// Allocates `count` consecutive timestamps at or after `now_ns`, and returns the first.
     pub(crate) fn take(&mut self, count: u32, now_ns: u64) -> u64 {
         let first_ns = self.next_ns(now_ns);
         if count > 0 {

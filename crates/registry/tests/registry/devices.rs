@@ -1,4 +1,4 @@
-//! Tests users: who gets a device, which devices are active, and retiring.
+//! Tests users' devices: who may register one, which are active, and how they are retired.
 
 use crate::{opening::File, support::*};
 use conclave_crypto::{AgentCard, PrincipalId, UserId, randomness::SeededRandomness};
@@ -33,7 +33,8 @@ pub(crate) fn user(id: &str) -> Option<Standing> {
     Some(Standing::UserId(id.to_owned()))
 }
 
-/// The call that registers key `number` in a deployment with users. It has the principal of `claimed`, if any.
+/// Builds the call that registers key `number` in a deployment with users. If `claimed` is given, the request
+/// carries that user's principal id.
 pub(crate) fn call_of(
     standing: Option<Standing>,
     number: u8,
@@ -90,7 +91,7 @@ pub(crate) fn look_up(registry: &TestRegistry, by: By, seconds: u64) -> User {
     .unwrap()
 }
 
-/// Reports that a device is open, and returns the list that its user then sees.
+/// Reports that a device was opened, and returns the device list that its user then sees.
 pub(crate) fn open(
     registry: &TestRegistry,
     user: &str,
@@ -126,7 +127,7 @@ fn state_in(user: &User, card: &AgentCard) -> Option<State> {
         .map(|device| device.state())
 }
 
-/// The states of Dana's `devices`, in their order.
+/// Returns the state of each of Dana's `devices`, in the order given.
 pub(crate) fn states(registry: &TestRegistry, devices: &[AgentCard], seconds: u64) -> Vec<State> {
     let dana = look_up(registry, By::UserId(DANA.to_owned()), seconds);
     devices
@@ -317,7 +318,7 @@ fn only_its_user_opens_or_retires_a_device_and_retiring_is_final() {
     assert_eq!(retire(&registry, None, &device, 0), Err(Code::Unauthenticated));
     assert_eq!(retire(&registry, Some(DANA), &device, 1), Ok(true));
     assert_eq!(retire(&registry, Some(DANA), &device, 2), Ok(false));
-    // Neither a repeated registration nor an opening brings it back.
+    // Neither registering again nor opening the device reactivates it.
     assert_eq!(new_device(&registry, DANA, 1), device);
     let listed = open(&registry, DANA, &device, 3).unwrap().devices.remove(0);
     assert_eq!(

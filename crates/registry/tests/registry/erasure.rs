@@ -1,4 +1,4 @@
-//! Tests that an erased user's id is in no row, and that the devices stay retired.
+//! Tests that an erased user's id is removed from every row, and that their devices stay retired.
 
 use crate::{devices::*, opening::File, support::*};
 use conclave_crypto::{AgentName, UserId};
@@ -16,7 +16,7 @@ fn dana() -> UserId {
     DANA.parse().unwrap()
 }
 
-/// The tables that have Dana's id in any column.
+/// Returns the tables that contain Dana's id in any column.
 fn tables_with_dana(sql: &impl Sql) -> Vec<String> {
     let columns = "SELECT t.name, c.name FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table' ORDER BY 1";
     let found = sql.query(columns, &[]).unwrap().into_iter().filter_map(|row| {

@@ -1,4 +1,4 @@
-//! Tests who may register which name: policies, one-time tokens, suspension and the rate.
+//! Tests who may register which name: policies, one-time tokens, suspension and rate limits.
 
 use crate::{opening::File, support::*};
 use conclave_crypto::randomness::SeededRandomness;

@@ -5,7 +5,7 @@ use conclave_crypto::{WIRE_VERSION, WireVersions, randomness::SeededRandomness};
 use conclave_registry::{Registry, RegistryConfiguration, RegistryOpenError};
 use conclave_sql::{MigrationError, Sql, native::Database};
 
-/// A database file that outlives the Registry on it.
+/// A database file that outlives the Registry using it, so that tests can reopen it.
 pub(crate) struct File(std::path::PathBuf);
 
 impl File {
@@ -66,7 +66,7 @@ fn a_registry_without_a_seed_draws_one_and_keeps_it() {
             .verify(&second.signer(), &WireVersions::history())
             .is_ok()
     );
-    // After reopening, a retry gets the same answer.
+    // After reopening, a retry returns the same card.
     assert_eq!(
         register(&second, &asking(1, 1, "alice-agent"), 1),
         Registered::Card(Box::new(card))
@@ -115,7 +115,7 @@ fn with_a_pinned_key_only_the_storage_of_that_key_opens_and_none_is_created() {
         };
         Registry::open(file.database(), configuration, &mut SeededRandomness::new(1))
     };
-    // The first refusal must leave nothing that the second attempt could open.
+    // The first failure must not leave anything behind that a second attempt could open.
     assert_eq!(open(1).unwrap_err(), RegistryOpenError::Lost);
     assert_eq!(open(1).unwrap_err(), RegistryOpenError::Lost);
     file.open(Some([1; 32]), 1).unwrap();

@@ -1,4 +1,5 @@
-//! Tests which cards a restored Registry takes back. A second Registry with the same seed stands for the lost state.
+//! Tests which agent cards a restored Registry readmits. A second Registry with the same seed represents the
+//! state that was lost.
 
 use crate::{devices::*, support::*};
 use conclave_grpc_web::Code;
@@ -75,7 +76,8 @@ fn a_suspended_device_returns_only_when_the_suspension_is_lifted() {
 
 #[test]
 fn a_card_whose_name_or_key_another_card_has_by_now_is_refused() {
-    // Two Registries that have written as many rows draw the same id, and so make the same name.
+    // Two test Registries that have written the same number of rows generate the same agent id, and therefore
+    // the same device name.
     let young = new_device(&registry(), DANA, 1);
     let same_name = registry();
     assert_eq!(new_device(&same_name, "erin", 2).agent_name(), young.agent_name());

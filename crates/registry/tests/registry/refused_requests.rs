@@ -14,7 +14,7 @@ use conclave_proto::{
 use conclave_registry::REQUEST_BYTES_MAX;
 use proptest::prelude::*;
 
-/// Corrupts one field of a valid request.
+/// A function that corrupts one field of a valid request.
 type Damage = fn(&mut RegisterRequest);
 
 #[test]
@@ -34,7 +34,7 @@ fn a_registration_names_the_field_that_is_wrong() {
             request.public_jwk = text.replace(r#"","kty"#, r#"", "kty"#).into_bytes().into();
         }),
         ("public_jwk", |request| {
-            // A point of order two.
+            // An invalid public key: a curve point of order two.
             let x = "7P_______________________________________38";
             request.public_jwk = format!(r#"{{"crv":"Ed25519","kty":"OKP","x":"{x}"}}"#)
                 .into_bytes()

@@ -1,4 +1,4 @@
-//! Tests how names and keys are assigned, and how retries are answered.
+//! Tests how names and keys are assigned, and how retries are handled.
 
 use crate::support::*;
 use conclave_crypto::{Randomness, randomness::SeededRandomness, registration::PRINCIPAL_ID_DEFAULT};
@@ -19,7 +19,7 @@ fn a_registered_agent_has_the_card_it_asked_for() {
     assert_eq!(card.agent_name().as_str(), "alice-agent");
     assert_eq!(card.public_key(), key(1).public_key());
     assert_eq!(card.principal_id(), request.principal_id);
-    // The fraction of the second is cut off.
+    // Fractional seconds are truncated.
     assert_eq!(card.issued_at().to_string(), "2026-10-21T12:00:00Z");
     assert_eq!(card.version(), conclave_crypto::WIRE_VERSION);
 }
@@ -85,7 +85,7 @@ fn a_stored_operation_comes_before_the_key_and_the_key_before_the_name() {
             "{name}"
         );
     }
-    // A new key for a taken name.
+    // A new key requests a name that is already taken.
     assert_eq!(
         register(&registry, &asking(3, 1, "bob-agent"), 3),
         Registered::Refused(Refusal::NameTaken)
@@ -114,7 +114,7 @@ fn a_refusal_stores_nothing_and_is_decided_again() {
         );
     }
     assert_eq!(registry.rows_written(), written);
-    // The same key and operation id as in the refused attempts.
+    // Reuses the key and operation id of the refused attempts.
     registered(&registry, 2, "bob-agent");
 }
 
@@ -155,7 +155,7 @@ fn a_guarded_registry_admits_only_with_its_token() {
         request.admission_token = token.map(str::to_owned);
         refusals.push(call::<Register>(&registry, &request).unwrap_err());
     }
-    // A wrong token and a wrong proof look the same.
+    // A wrong token and a wrong proof produce the same error.
     let mut unproven = proven(&asking(1, 1, "alice-agent"), 2);
     unproven.admission_token = Some("let-me-in".to_owned());
     refusals.push(call::<Register>(&registry, &unproven).unwrap_err());
@@ -165,7 +165,7 @@ fn a_guarded_registry_admits_only_with_its_token() {
     assert!(call::<Register>(&registry, &request).is_ok());
 }
 
-/// Returns the same 16 bytes `draws` times, then random ones.
+/// A faulty random source that returns the same 16 bytes `draws` times before it returns random ones.
 struct Stuck {
     draws: usize,
     then: SeededRandomness,
@@ -220,7 +220,8 @@ fn a_registration_writes_four_rows() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// For any sequence of attempts, a name has one card, a key has one card, and a successful operation keeps its card.
+    /// For any sequence of attempts, each name and each key has at most one agent card, and a successful
+    /// operation keeps its card.
     #[test]
     fn names_keys_and_operations_are_each_given_once(
         attempts in proptest::collection::vec((1_u8..5, 1_u8..4, 0_usize..4), 1..30),

@@ -1,4 +1,4 @@
-//! Tests the rotation of the key that signs cards.
+//! Tests rotation of the key that signs agent cards.
 
 use crate::{opening::File, support::*};
 use conclave_crypto::{AgentCard, RegistryKeys, TrustedKeys, WireVersions, randomness::SeededRandomness};

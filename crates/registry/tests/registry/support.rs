@@ -90,7 +90,8 @@ pub(crate) fn call_with<R: Rpc>(
     Ok(R::Response::decode(&*response).unwrap())
 }
 
-/// Wraps a request as the Worker does when nobody is charged.
+/// Wraps a `Register` request in a `RegisterCall` with no caller to charge, as the Worker would. Requests for
+/// other paths are returned unchanged.
 pub(crate) fn from_worker(path: &str, request: Vec<u8>) -> Vec<u8> {
     if path != Register::PATH {
         return request;
@@ -125,7 +126,7 @@ pub(crate) fn send(registry: &TestRegistry, call: &RegisterCall, seconds: u64) -
     Ok(outcome(registry, RegisterResponse::decode(&*response).unwrap()))
 }
 
-/// Returns the card of a registration that must have succeeded.
+/// Returns the agent card from a registration result, and panics if the registration failed.
 #[track_caller]
 pub(crate) fn card(result: Result<Registered, Status>) -> AgentCard {
     match result {
@@ -170,7 +171,7 @@ pub(crate) fn register(registry: &TestRegistry, request: &RegistrationRequest, n
     )
 }
 
-/// Registers key `number` as `name` and returns its card.
+/// Registers key `number` as `name` and returns its agent card.
 pub(crate) fn registered(registry: &TestRegistry, number: u8, name: &str) -> AgentCard {
     match register(registry, &asking(number, number, name), number) {
         Registered::Card(card) => *card,

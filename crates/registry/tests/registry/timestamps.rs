@@ -54,7 +54,7 @@ fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
         (shop.agent_id(), active),
         (barred.agent_id(), suspended),
         (by_name.agent_id(), suspended),
-        // A lookup does not tell these two apart either.
+        // As in a lookup, an agent whose name is suspended is indistinguishable from one that never existed.
         (stolen.agent_id(), unknown),
         (AgentId::from_bytes([7; 16]), unknown),
     ];

@@ -1,13 +1,15 @@
-//! The tables in which a shard lists its segments and keeps the progress of archiving.
+//! The catalog: the tables in which a shard lists its archive segments and tracks its archiving progress.
 //!
-//! A segment is listed before it is written, and stays listed until it is deleted. So no crash leaves one behind. It
-//! begins as *unused*, with a time for its deletion. It is *used* while envelopes point to it.
+//! A segment is listed before it is written and stays listed until it has been deleted, so a crash cannot
+//! orphan it. It starts out *unused*, with a scheduled deletion time, and is *used* while envelopes point to
+//! it.
 
 use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::store::{Location, lender_and_name};
 
-/// `volume` is NULL for the bucket. At `due_ms`, a used segment is rewritten and an unused one is deleted.
+/// The table of archive segments. `volume` is NULL for a segment in the bucket. At `due_ms`, a used segment
+/// is rewritten and an unused one is deleted.
 pub(crate) const SEGMENT_TABLE: &str = "CREATE TABLE segment (
     id INTEGER PRIMARY KEY,
     volume INTEGER,
@@ -21,12 +23,13 @@ pub(crate) const SEGMENT_TABLE: &str = "CREATE TABLE segment (
 
 pub(crate) const DUE_INDEX: &str = "CREATE INDEX segment_by_due ON segment (due_ms) WHERE due_ms IS NOT NULL";
 
-/// With a trigger, code that deletes envelopes need not know of segments. 0 means "not scheduled yet".
+/// The trigger that flags a segment for rewriting when one of its envelopes is deleted, so that code that
+/// deletes envelopes need not know about segments. A `due_ms` of 0 means "flagged, but not yet scheduled".
 pub(crate) const DELETION_TRIGGER: &str =
     "CREATE TRIGGER archived_envelope_deleted AFTER DELETE ON envelope WHEN OLD.segment IS NOT NULL
      BEGIN UPDATE segment SET due_ms = 0 WHERE id = OLD.segment AND due_ms IS NULL; END";
 
-/// Has one row: see [`Progress`].
+/// The single-row table that stores [`Progress`].
 pub(crate) const PROGRESS_TABLE: &str = "CREATE TABLE archive (
     id INTEGER PRIMARY KEY CHECK (id = 1),
     moved_through INTEGER NOT NULL,
@@ -42,20 +45,22 @@ pub(crate) const FIRST_PROGRESS: &str = "INSERT INTO archive VALUES (1, 0, NULL,
 /// The columns that [`Segment::of`] reads.
 pub(crate) const COLUMNS: &str = "id, volume, name, bytes, is_used";
 
-/// The one row of the table `archive`.
+/// A shard's archiving progress, stored as the only row of the `archive` table.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
-    /// Envelopes up to this sequence id have moved, or stay for good.
+    /// The archive watermark: every body up to this sequence id has either been archived or will stay in the
+    /// shard permanently.
     pub(crate) moved_through: u64,
-    /// When the next envelope was stored, in milliseconds since the Unix epoch. `None` if no body waits to move.
+    /// When the oldest envelope awaiting archiving was stored, in milliseconds since the Unix epoch, or
+    /// `None` if no body is waiting.
     pub(crate) oldest_ms: Option<u64>,
-    /// The size of all listed segments, except borrowed ones.
+    /// The total size of the listed segments, excluding those borrowed from another shard after a reshard.
     pub(crate) bytes: u64,
-    /// The value of `CONCLAVE_RESTORED` at the last search for unlisted segments.
+    /// The value of `CONCLAVE_RESTORED` at the time of the last search for orphaned segments.
     pub(crate) restore_label: String,
-    /// Whether a restore or a reshard has replaced the database since that search.
+    /// Whether a restore or a reshard has replaced the database since the last search for orphaned segments.
     pub(crate) is_restored: bool,
-    /// Why archiving fails, or empty.
+    /// The reason archiving is currently failing, or an empty string if it is not.
     pub(crate) failure: String,
 }
 
@@ -74,13 +79,14 @@ impl Progress {
         })
     }
 
-    /// Whether the database was replaced since the last search. `label` is the present `CONCLAVE_RESTORED`.
+    /// Returns whether a search for orphaned segments is needed because the database has been replaced since
+    /// the last one. `label` is the current value of `CONCLAVE_RESTORED`.
     pub(crate) fn needs_search(&self, label: &str) -> bool {
         self.is_restored || self.restore_label != label
     }
 }
 
-/// A listed segment.
+/// An archive segment's entry in the catalog.
 #[derive(Clone, Debug)]
 pub(crate) struct Segment {
     pub(crate) id: u64,
@@ -91,7 +97,7 @@ pub(crate) struct Segment {
 }
 
 impl Segment {
-    /// Reads a row that begins with [`COLUMNS`].
+    /// Parses a row whose first columns are [`COLUMNS`].
     pub(crate) fn of(row: &Row) -> Result<Self, SqlError> {
         let volume = row.optional_unsigned(1)?;
         Ok(Self {
@@ -103,13 +109,14 @@ impl Segment {
         })
     }
 
-    /// Whether another shard stores it, and will delete it.
+    /// Returns whether the segment is borrowed: after a reshard, another shard still stores it and will
+    /// eventually delete it.
     pub(crate) fn is_borrowed(&self) -> bool {
         lender_and_name(&self.name).0.is_some()
     }
 }
 
-/// Lists an unused segment, to be deleted at `due_ms`. Returns its id.
+/// Adds a segment to the catalog as unused, to be deleted at `due_ms`, and returns its id.
 pub(crate) fn add(
     sql: &impl Sql,
     location: Location,
@@ -136,7 +143,8 @@ pub(crate) fn is_listed(sql: &impl Sql, name: &str) -> Result<bool, SqlError> {
         .is_empty())
 }
 
-/// Marks a segment as used by envelopes from `first` to `last`. Schedules a rewrite if one of them is already deleted.
+/// Marks a segment as used by envelopes with sequence ids from `first` to `last`. Schedules a rewrite if any
+/// of its envelopes has already been deleted.
 pub(crate) fn mark_used(sql: &impl Sql, id: u64, first: u64, last: u64) -> Result<(), SqlError> {
     let statement = "UPDATE segment SET is_used = 1, first_seq = ?2, last_seq = ?3, due_ms = CASE bytes \
          WHEN (SELECT sum(archived_bytes) FROM envelope WHERE seq BETWEEN ?2 AND ?3 AND segment = ?1) \
@@ -152,7 +160,7 @@ pub(crate) fn mark_unused(sql: &impl Sql, id: u64, due_ms: u64) -> Result<(), Sq
     )
 }
 
-/// Removes a deleted segment from the list.
+/// Removes a deleted segment from the catalog.
 pub(crate) fn remove(sql: &impl Sql, segment: &Segment) -> Result<(), SqlError> {
     sql.transaction(|| {
         sql.execute(
@@ -163,19 +171,21 @@ pub(crate) fn remove(sql: &impl Sql, segment: &Segment) -> Result<(), SqlError> 
     })
 }
 
-/// Whether an envelope still points to a borrowed segment. Those are always due, so the index finds them.
+/// Returns whether any envelope still points to a segment borrowed from another shard. Borrowed segments
+/// always have a `due_ms`, so the query can use that index.
 pub(crate) fn needs_borrowed(sql: &impl Sql) -> Result<bool, SqlError> {
     let statement = "SELECT 1 FROM segment WHERE due_ms IS NOT NULL AND is_used AND instr(name, '/') LIMIT 1";
     Ok(!sql.query(statement, &[])?.is_empty())
 }
 
-/// When the next segment must be rewritten or deleted.
+/// Returns the earliest time at which a segment is due to be rewritten or deleted, if any.
 pub(crate) fn next_due_ms(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
     only_row(sql.query("SELECT min(due_ms) FROM segment WHERE due_ms IS NOT NULL", &[])?).optional_unsigned(0)
 }
 
-/// Takes a segment that is due, and postpones it to `later_ms` so that its failure cannot block the others. Segments
-/// that have just lost an envelope also wait until then, because their other envelopes are usually deleted next.
+/// Returns the next segment that is due to be rewritten or deleted, and reschedules it for `later_ms` so that
+/// a failing segment cannot block the others. Segments that have just had an envelope deleted are also
+/// scheduled for `later_ms`, because their other envelopes are usually deleted soon afterwards.
 pub(crate) fn take_due(sql: &impl Sql, now_ms: u64, later_ms: u64) -> Result<Option<Segment>, SqlError> {
     sql.execute(
         "UPDATE segment SET due_ms = ? WHERE due_ms = 0",
@@ -191,14 +201,14 @@ pub(crate) fn take_due(sql: &impl Sql, now_ms: u64, later_ms: u64) -> Result<Opt
         .transpose()
 }
 
-/// Records where a segment of a backup was written.
+/// Records the new location and name of a segment restored from a backup.
 pub(crate) fn relocate(sql: &impl Sql, id: u64, location: Location, name: &str) -> Result<(), SqlError> {
     let values = [to_value(location), name.into(), Value::integer(id)?];
     sql.execute("UPDATE segment SET volume = ?, name = ? WHERE id = ?", &values)
 }
 
-/// Drops the unused segments from a restored list, because the backup has none of them. Asks for a search for the
-/// segments of the data that the backup has replaced.
+/// Updates the catalog after a restore. Drops the unused segments, because a backup does not include them,
+/// and requests a search for the segments orphaned when the backup replaced the previous data.
 pub(crate) fn finish_restore(sql: &impl Sql) -> Result<(), SqlError> {
     sql.execute("DELETE FROM segment WHERE is_used = 0", &[])?;
     sql.execute(
@@ -207,12 +217,13 @@ pub(crate) fn finish_restore(sql: &impl Sql) -> Result<(), SqlError> {
     )
 }
 
-/// Converts numbers to the parameters of a statement.
+/// Converts integers to SQL statement parameters.
 pub(crate) fn integers<const N: usize>(numbers: [u64; N]) -> Result<Vec<Value>, SqlError> {
     numbers.into_iter().map(Value::integer).collect()
 }
 
-/// A missing row has no columns, so reading it fails.
+/// Returns the only row of a query result. If there is none, returns a row with no columns, so that reading
+/// any column fails.
 pub(crate) fn only_row(mut rows: Vec<Row>) -> Row {
     rows.pop().unwrap_or_else(|| Row::new(Vec::new()))
 }

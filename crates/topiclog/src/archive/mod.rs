@@ -1,15 +1,17 @@
 //! Stores old envelope bodies outside their shard (docs/decisions/0036-archive.md).
 //!
-//! A *segment* is the bodies of some neighbouring envelopes, joined. It has a random name and never changes. It lies in
-//! the deployment's bucket, or in a *volume*: an archive object that belongs to one shard.
+//! A *segment* is the concatenated bodies of a run of neighbouring envelopes. It is immutable and has a
+//! random name. It is stored either in the deployment's bucket or in a *volume*, an archive object that
+//! belongs to one shard.
 //!
 //! - `catalog`: the shard's list of its segments. Start here;
 //! - `store`: writes, reads and deletes segments in either location;
-//! - `search`: finds the segments that a restore has left behind;
-//! - `volume`: the program of an archive object;
-//! - [`report`]: the sizes and the advice for the operator.
+//! - `search`: finds the segments that a restore has orphaned;
+//! - `volume`: the implementation of an archive object;
+//! - [`report`]: storage sizes and advice for the operator.
 //!
-//! `shard::archiving` decides which bodies move, and loads them for reads. [`crate::files`] keeps its pieces as segments too.
+//! `shard::archiving` decides which bodies to archive, and loads them for reads. [`crate::files`] also stores
+//! its file pieces as segments.
 
 pub(crate) mod catalog;
 pub mod report;
@@ -23,29 +25,35 @@ use crate::{budgets::MIB, host::SNAPSHOT_LIFETIME_MS};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// How long a segment stays if nothing uses it, in milliseconds. A write that timed out has ended by then.
+/// How long an abandoned segment is kept before it is deleted, in milliseconds. This is long enough for a
+/// timed-out write to finish.
 pub(crate) const ABANDONED_MS: u64 = 60 * 60 * 1_000;
 
-/// The least `keep_deleted_days`. A backup needs no lock on the archive, because a segment outlives every snapshot.
+/// The minimum value of `keep_deleted_days`. It makes an unused segment outlive any backup snapshot, so
+/// backups need not lock the archive.
 pub const KEEP_DELETED_DAYS_MIN: u32 = 2;
 const _: () = assert!(KEEP_DELETED_DAYS_MIN as u64 * DAY_MS > SNAPSHOT_LIFETIME_MS);
 
-/// When bodies leave a shard, and the limits of its archive.
+/// The settings that control when a shard archives envelope bodies, and the limits of its archive.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ArchiveSettings {
-    /// The age at which a body may move, in seconds. At least 1.
+    /// The age at which an envelope body becomes eligible for archiving, in seconds. At least 1.
     pub after_seconds: u32,
-    /// The size of one shard's archive at which no more bodies move, in MiB. With 0, none ever moves.
+    /// The capacity of each shard's archive, in MiB. Archiving stops at this size, and 0 disables it.
     pub capacity_mib: u32,
-    /// How long a segment stays after its last use, in days. At least [`KEEP_DELETED_DAYS_MIN`].
+    /// How long an archive segment is kept after it becomes unused, in days. At least
+    /// [`KEEP_DELETED_DAYS_MIN`].
     pub keep_deleted_days: u32,
-    /// Limits the ranges of segments that one caller makes one shard load.
+    /// The rate limit on archive reads, counted in byte ranges loaded, per caller and shard.
     pub reads: Rates,
-    /// Shorter bodies stay in the shard, because moving them frees little. At least 1. No variable sets it.
+    /// The size of the smallest body worth archiving; moving a smaller one would free little space. At
+    /// least 1. Not configurable through an environment variable.
     pub body_bytes_min: u64,
-    /// The most bytes in a segment with several bodies. No variable sets it.
+    /// The maximum size of a segment that holds more than one body. Not configurable through an environment
+    /// variable.
     pub segment_bytes: u64,
-    /// The size at which a volume gets no more segments. An object holds 10 GB. No variable sets it.
+    /// The size at which a volume (an archive object) stops receiving new segments. A Durable Object can hold
+    /// 10 GB. Not configurable through an environment variable.
     pub volume_bytes: u64,
 }
 
@@ -55,7 +63,8 @@ impl Default for ArchiveSettings {
             after_seconds: 86_400,
             capacity_mib: 400_000,
             keep_deleted_days: KEEP_DELETED_DAYS_MIN,
-            // A shard forgets these counts when it sleeps, which is after 10 seconds at the earliest.
+            // The window is 10 seconds because a shard loses its rate counters when it sleeps, which can
+            // happen after that much idle time.
             reads: Rates::of(&[Rate::new(2_000, 10)]),
             body_bytes_min: 256,
             segment_bytes: MIB,
@@ -65,7 +74,7 @@ impl Default for ArchiveSettings {
 }
 
 impl ArchiveSettings {
-    /// The size of one shard's archive at which no more bodies move, in bytes.
+    /// Returns the capacity of each shard's archive, in bytes. Archiving stops at this size.
     #[must_use]
     pub fn capacity_bytes(&self) -> u64 {
         u64::from(self.capacity_mib) * MIB
@@ -80,7 +89,8 @@ impl ArchiveSettings {
     }
 }
 
-/// When a body from `stored_ms` moves. The extra eighth lets a quiet shard collect many bodies for one segment.
+/// Returns the time at which a body stored at `stored_ms` is due for archiving. Waiting an extra eighth of
+/// `age_ms` lets a quiet shard batch many bodies into one segment.
 pub(crate) const fn move_at_ms(stored_ms: u64, age_ms: u64) -> u64 {
     stored_ms + age_ms + age_ms / 8
 }

@@ -1,4 +1,5 @@
-//! Tells the operator how full a shard and its archive are. `status` and `/metrics` both show this report.
+//! Reports how full a shard and its archive are. The operator sees this report in both `status` and
+//! `/metrics`.
 
 use conclave_sql::{Sql, SqlError};
 use serde_json::{Value, json};
@@ -9,26 +10,28 @@ use super::{
 };
 use crate::{Configuration, budgets::halvings};
 
-/// The archive counts as behind when a body is this late, in seconds.
+/// How overdue a body must be before archiving is reported as behind schedule, in seconds.
 const BEHIND_SECONDS: u64 = 60 * 60;
 
-/// What one shard stores.
+/// One shard's storage usage and status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ShardStorage {
-    /// The size of its database, in bytes.
+    /// The size of the shard's database, in bytes.
     pub bytes: u64,
-    /// The size of its archive, in bytes.
+    /// The size of the shard's archive, in bytes.
     pub archive_bytes: u64,
-    /// How long ago its oldest waiting body should have moved, in seconds.
+    /// How overdue the oldest body awaiting archiving is, in seconds.
     pub archive_lag_seconds: u64,
-    /// Whether it is so full that it lowers its budgets, although its archive keeps up. Archiving will then not make room.
+    /// Whether the shard is full enough to lower its storage budgets even though archiving is keeping up, in
+    /// which case archiving will not relieve it.
     pub needs_more_shards: bool,
-    /// Whether a reshard has paused its publishes.
+    /// Whether a reshard has paused publishing on the shard.
     pub is_paused: bool,
 }
 
 impl ShardStorage {
-    /// Reads a shard's answer to the command "inspect". `None` if the shard gave no size.
+    /// Parses a shard's response to the "inspect" command. Returns `None` if the shard did not report its
+    /// size.
     pub(crate) fn of(report: &Value) -> Option<Self> {
         let archive = &report["archive"];
         Some(Self {
@@ -41,7 +44,8 @@ impl ShardStorage {
     }
 }
 
-/// Builds the field `archive` of a shard's report. Each piece of advice continues a sentence that names the shard.
+/// Builds the `archive` field of a shard's report. Each `advice` entry is a sentence fragment that is meant
+/// to follow the shard's name.
 pub(crate) fn describe(
     sql: &impl Sql,
     configuration: &Configuration,

@@ -1,5 +1,6 @@
-//! Finds orphans: stored segments that their owner does not list. They exist only after its database was replaced by an
-//! earlier one, or emptied by a restore.
+//! Finds orphaned segments: those that are in storage but missing from the catalog of the object that wrote
+//! them. They occur only after that object's database has been replaced by an earlier copy or emptied by a
+//! restore.
 
 use std::cell::RefCell;
 
@@ -13,13 +14,14 @@ use super::{
 };
 use crate::{Configuration, platform::ObjectPlatform, status::from_sql_error};
 
-/// The location and the last name that the search has reached. Losing them only repeats some work.
+/// The cursor of a search for orphaned segments: the current location and the last name seen there. It is
+/// kept only in memory, because losing it merely repeats some work.
 #[derive(Debug, Default)]
 pub(crate) struct Search(RefCell<(Location, String)>);
 
 impl Search {
-    /// Lists the next stored segments, and schedules the deletion of the unknown ones. After the last, records that no
-    /// search is needed.
+    /// Lists the next batch of stored segments and schedules the deletion of those missing from the catalog.
+    /// After the last batch, records that the search is complete.
     pub(crate) async fn step<P: ObjectPlatform>(
         &self,
         platform: &P,
@@ -51,7 +53,8 @@ fn add_unlisted(
     names: &[String],
     now_ms: u64,
 ) -> Result<(), SqlError> {
-    // Restoring a backup cannot be undone, but returning to an earlier point in time can.
+    // Restoring a backup is irreversible, so its orphans can be deleted soon. A return to an earlier point in
+    // time can be undone, so its orphans are kept longer.
     let keep_ms = match Progress::load(sql)?.is_restored {
         true => ABANDONED_MS,
         false => settings.keep_deleted_ms(),

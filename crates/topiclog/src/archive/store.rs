@@ -16,14 +16,14 @@ use crate::{
     platform::{Bucket as _, ObjectName, ObjectPlatform},
 };
 
-/// How long a call to a volume may take, in milliseconds.
+/// The timeout for a call to a volume (an archive object), in milliseconds.
 const DEADLINE_MS: u32 = 10_000;
-/// The requests that one read has under way. Cloudflare queues further ones.
+/// The maximum number of concurrent requests for one archive read. Cloudflare queues any beyond this number.
 const REQUESTS_AT_ONCE: usize = 6;
-/// The most names in one listing.
+/// The maximum number of segment names that one list request returns.
 const LISTED_NAMES: u32 = 500;
 
-/// Where a segment lies.
+/// Where an archive segment is stored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Location {
     #[default]
@@ -31,7 +31,7 @@ pub(crate) enum Location {
     Volume(u32),
 }
 
-/// The object that lists the segments.
+/// The object that a set of segments belongs to, and whose catalog lists them.
 #[derive(Clone, Copy, Debug)]
 enum Owner {
     Shard(u32),
@@ -47,20 +47,22 @@ impl Owner {
     }
 }
 
-/// Parses a listed name. After a reshard, `3/NAME` is a segment that shard 3 stores as `NAME`. It can only be read.
+/// Splits a segment's catalog name into the lending shard, if any, and the stored name. After a reshard,
+/// `3/NAME` is a borrowed, read-only segment that shard 3 stores as `NAME`.
 pub(crate) fn lender_and_name(listed: &str) -> (Option<u32>, &str) {
     listed
         .split_once('/')
         .map_or((None, listed), |(lender, name)| (lender.parse().ok(), name))
 }
 
-/// The storage of one object's segments.
+/// The storage for one object's archive segments, in the bucket or in the object's volumes.
 #[derive(Debug)]
 pub(crate) struct Store<P> {
     platform: P,
     owner: Owner,
     volume_bytes: u64,
-    /// The volumes below this number were full when they were last asked.
+    /// The number of the first volume that may have free space. All lower volumes were full when last
+    /// queried.
     first_with_room: Cell<u32>,
 }
 
@@ -82,8 +84,8 @@ impl<P: ObjectPlatform> Store<P> {
         }
     }
 
-    /// Chooses the location and the name of a new segment. No name is used twice, even after a restore. So a late write
-    /// or deletion cannot harm another segment.
+    /// Chooses a location and a name for a new segment. Names are never reused, even after a restore, so a
+    /// delayed write or deletion cannot affect another segment.
     pub(crate) async fn choose(&self) -> Result<(Location, String), Status> {
         let mut random = [0; 16];
         self.platform.random(&mut random);
@@ -138,14 +140,16 @@ impl<P: ObjectPlatform> Store<P> {
         .await
     }
 
-    /// Reads ranges, in order. Those that follow each other and lie in one volume share a call.
+    /// Reads byte ranges from segments and returns them in the order requested. Consecutive ranges in the
+    /// same volume are fetched in a single call.
     pub(crate) async fn get(&self, ranges: &[(Location, SegmentRange)]) -> Result<Vec<Bytes>, Status> {
         let place =
             |(location, range): &(Location, SegmentRange)| (*location, lender_and_name(&range.name).0);
         let requests = ranges.chunk_by(|one, next| place(one) == place(next) && one.0 != Location::Bucket);
         let answers = stream::iter(requests).map(|ranges| self.get_together(ranges));
         let parts = answers.buffered(REQUESTS_AT_ONCE).try_concat().await;
-        // Even a timeout is UNAVAILABLE. DEADLINE_EXCEEDED would tell a stream's client that it has missed a Ping.
+        // Report even a timeout as UNAVAILABLE, because a streaming client would take DEADLINE_EXCEEDED to
+        // mean that it had missed a Ping.
         let parts = parts.map_err(|failure| {
             Status::unavailable(format!("the archive cannot be read: {}", failure.message))
         })?;
@@ -176,7 +180,8 @@ impl<P: ObjectPlatform> Store<P> {
         Ok(response.parts)
     }
 
-    /// Lists the next names in a location, in ascending order. `None` for a volume beyond the last one.
+    /// Returns the next batch of segment names in `location` that follow `after`, in ascending order, or
+    /// `None` if `location` is past the last volume.
     pub(crate) async fn list(&self, location: Location, after: &str) -> Result<Option<Vec<String>>, Status> {
         match (location, self.platform.bucket(None)) {
             (Location::Bucket, None) => Ok(Some(Vec::new())),

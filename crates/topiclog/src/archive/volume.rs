@@ -1,6 +1,8 @@
-//! The program of an archive object. It stores segments by name, and has no state in memory and no alarm.
+//! The implementation of a volume (an archive object). It stores segments by name, and has no in-memory state
+//! and no alarm.
 //!
-//! SQLite loads a whole value to read any part of it. So a segment is stored in chunks, and a short read stays cheap.
+//! SQLite loads a whole value to read any part of it, so segments are stored in chunks to keep short reads
+//! cheap.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -25,14 +27,15 @@ pub(crate) const SCHEMA: Schema = Schema {
     migrations: &[],
 };
 
-/// Part of the stored format.
+/// The size of the chunks in which a segment is stored. This is part of the storage format.
 const CHUNK_BYTES: usize = 64 << 10;
 
-/// Selects the bytes from `?2` up to `?3`, beginning in the chunk at `?4`.
+/// The query that reads bytes `?2..?3` of segment `?1`. `?4` is the offset of the chunk that contains the
+/// first byte.
 const READ: &str = "SELECT substr(data, max(?2, start) - start + 1, ?3 - max(?2, start)) FROM chunk \
      WHERE name = ?1 AND start >= ?4 AND start < ?3 ORDER BY start";
 
-/// Runs a method. Each one is safe to run twice.
+/// Handles a call to an archive object. Every method is idempotent.
 pub(crate) fn handle(sql: &impl Sql, method: &str, request: Bytes) -> Result<Encoded, Status> {
     let response = match method {
         "put" => put(sql, &decode_request(request)?).map(|()| Encoded::of(&())),

@@ -1,4 +1,4 @@
-//! Decides whether a caller is served, before the body of its request is read (RATE-014). Start at `Backend::admit`.
+//! Decides whether to serve a caller, before the request body is read (RATE-014). Start at `Backend::admit`.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -21,23 +21,28 @@ use crate::{
     platform::{ObjectName, Platform},
 };
 
-/// How often a process with requests reads the Registry's access list.
+/// How often a process that is receiving requests refreshes the Registry's access list (its keys and the
+/// suspended callers).
 const ACCESS_INTERVAL_MS: u64 = 10_000;
-/// The same while a call depends on news: the Registry may have a new key, or a restore may have finished.
+/// The minimum interval between access list refreshes when a call would otherwise fail on a stale list: the
+/// Registry may have a new key, or a restore may have finished.
 const URGENT_INTERVAL_MS: u64 = 1_000;
-/// The timeout of that read.
+/// The timeout for fetching the Registry's access list.
 const ACCESS_DEADLINE_MS: u32 = 5_000;
-/// How long a device's new proof waits for the Registry to say whether the device is retired.
+/// The timeout for asking the Registry whether a device is retired, which happens whenever the device
+/// presents a new proof.
 const RETIRED_DEADLINE_MS: u32 = 2_000;
 
 impl<P: Platform> Backend<P> {
-    /// Checks the agent's `proof` and adds its agent to `caller`. Then charges one request for the RPC at `path`.
+    /// Admits a request for the RPC at `path`. Verifies `proof`, if there is one, records the proven agent in
+    /// `caller`, and charges the caller for one request.
     ///
     /// # Errors
-    /// UNAUTHENTICATED for a bad proof, or a device without a login. PERMISSION_DENIED for a suspended caller, or a device
-    /// that is retired or another user's. RESOURCE_EXHAUSTED at a rate limit.
-    /// UNAVAILABLE for a proof if this process has never reached the Registry, and for a publish while the deployment waits
-    /// for a restore.
+    /// - UNAUTHENTICATED if the proof is invalid, or a device has no login.
+    /// - PERMISSION_DENIED if the caller is suspended, or the device is retired or belongs to another user.
+    /// - RESOURCE_EXHAUSTED if a rate limit is exceeded.
+    /// - UNAVAILABLE for a proof if this process has never reached the Registry, and for a publish while the
+    ///   deployment is waiting for a restore.
     pub async fn admit(&self, path: &str, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
         self.keep_access_list_fresh().await;
         if let Some(proof) = proof {
@@ -57,7 +62,7 @@ impl<P: Platform> Backend<P> {
             Some(Route::Publish) => Category::PublishRequest,
             _ => Category::Request,
         };
-        // Charge first, so that the calls of a suspended caller are limited too.
+        // Charge before checking for suspension, so that suspended callers are rate-limited too.
         meter.spend(category, 1)?;
         meter.check_not_suspended()?;
         if category == Category::PublishRequest {
@@ -66,7 +71,8 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// The restore would delete an acknowledged envelope. And a shard with envelopes takes no backup that has more shards.
+    /// Fails if the deployment has lost its data and is waiting for a restore. Publishes are rejected in that
+    /// state because the restore would delete envelopes that had already been acknowledged.
     async fn check_data_not_lost(&self) -> Result<(), Status> {
         let is_lost = || self.callers().borrow().access.is_data_lost();
         if is_lost()
@@ -86,7 +92,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Reads the Registry's keys and the suspended callers now, so that a change applies to this process at once.
+    /// Fetches the Registry's keys and the list of suspended callers now, so that a change takes effect in
+    /// this process immediately.
     pub async fn refresh_access_list(&self) {
         self.callers().borrow_mut().signer.clear();
         if let Some(read) = self.read_access_list(0) {
@@ -94,7 +101,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Adds a call's final `status` to the metrics if an object or the platform refused the call at a limit.
+    /// Records a call's final `status` in the metrics if an object or the platform rejected the call for
+    /// exceeding a limit.
     pub fn count_refusal(&self, caller: &Caller, status: &Status) {
         if let Some(account) = caller.account() {
             self.callers()
@@ -104,7 +112,7 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// The rate limit metrics of this process.
+    /// Returns this process's rate limit metrics.
     #[must_use]
     pub fn limit_counters(&self) -> LimitCounters {
         self.callers().borrow().limiter.counters()
@@ -128,7 +136,8 @@ impl<P: Platform> Backend<P> {
         {
             return Ok(proven);
         }
-        // The address pays. The agent is not proven yet, and a whole app may share the account.
+        // Charge the verification to the caller's IP address, because the agent is not proven yet and a whole
+        // app may share the account.
         callers
             .borrow_mut()
             .limiter
@@ -158,8 +167,9 @@ impl<P: Platform> Backend<P> {
         Ok(proven)
     }
 
-    /// Asks the Registry, because users can retire more devices than a process could remember. Without an answer, the
-    /// device is served: a Registry that is down must not stop all conversations.
+    /// Returns whether `device` is retired. Queries the Registry, because users can retire more devices than
+    /// a process could cache. Fails open by returning `false` if the Registry does not respond, so that a
+    /// Registry outage does not stop all conversations.
     async fn is_retired(&self, device: AgentId) -> bool {
         let request = device.as_bytes().to_vec();
         let answered = self
@@ -169,7 +179,8 @@ impl<P: Platform> Backend<P> {
         answered.is_ok_and(|bytes| answer::decode(bytes).result.is_ok_and(|answer| answer[..] == [1]))
     }
 
-    /// Returns a task that reads the list, unless a read began in the last `interval_ms`.
+    /// Returns a task that fetches the Registry's access list, or `None` if a fetch started within the last
+    /// `interval_ms`.
     fn read_access_list(&self, interval_ms: u64) -> Option<impl Future<Output = ()> + use<P>> {
         let callers = Rc::clone(self.callers());
         let number = callers

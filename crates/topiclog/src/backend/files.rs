@@ -1,6 +1,8 @@
-//! The Worker's part of [files](crate::files): `CreateUpload`, the upload and the download. Start at `Backend::put_file`.
+//! The Worker's side of [files](crate::files): `CreateUpload`, uploads and downloads. Start at
+//! `Backend::put_file`.
 //!
-//! A file moves in steps, so a transfer never holds more than one piece in memory, however slow its client is.
+//! A file is transferred in steps of one piece each, so a transfer never holds more than one piece in memory,
+//! however slow its client is.
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Status};
@@ -20,29 +22,35 @@ use crate::{
     status::busy,
 };
 
-/// The bytes of one step. A page of a backup holds one piece.
+/// The maximum size of one step of a file transfer, and thus of a stored piece. A piece must fit in one
+/// backup page.
 const STEP_BYTES: u64 = 1 << 20;
-/// The bytes of a step while memory is short. The pool's reserve serves it, so a few callers cannot stop the others.
+/// The size of a transfer step when memory is scarce. It fits in the pool's reserve, so a few callers cannot
+/// starve the others.
 const SMALL_STEP_BYTES: u64 = 64 << 10;
-/// The room that a download's large step leaves, so that large steps alone never fill the pool.
+/// The memory that must remain free after a download takes a full-size step, so that full-size steps alone
+/// never exhaust the pool.
 const LARGE_STEP_SPARE_BYTES: u64 = 1 << 20;
-/// What a step of a few bytes counts as, so that the number of transfers has a limit too.
+/// The minimum size at which a transfer step is accounted, however few bytes it moves. This bounds the number
+/// of concurrent transfers.
 const COUNTED_BYTES_MIN: u64 = 8 << 10;
-/// The pauses before a call is repeated, in milliseconds. One failed step would waste the whole transfer.
+/// The backoff delays between retries of a call to the files object, in milliseconds. Calls are retried
+/// because one failed step would waste the whole transfer.
 const RETRY_PAUSES_MS: [u32; 5] = [50, 200, 500, 1_000, 2_000];
 
-/// The head of a `PUT`.
+/// The path and headers of a `PUT` request that uploads a file.
 #[derive(Clone, Debug)]
 pub struct PutFile {
-    /// From the path.
+    /// The file's digest, taken from the request path.
     pub digest: Digest,
-    /// The header [`TICKET_HEADER`], or empty.
+    /// The value of the [`TICKET_HEADER`] header, or an empty string if it is absent.
     pub ticket: String,
-    /// The header `content-length`.
+    /// The value of the `content-length` header.
     pub length: Option<u64>,
 }
 
-/// A download that has been paid for. If it ends early, its caller gets back the price of the bytes that were not read.
+/// A file download that was charged in advance. If it is dropped early, the caller is refunded for the unread
+/// bytes.
 #[derive(Debug)]
 pub struct Download<P: Platform> {
     backend: Backend<P>,
@@ -50,27 +58,30 @@ pub struct Download<P: Platform> {
     digest: Digest,
     length: u64,
     sent: u64,
-    /// Counts the bytes of one step.
+    /// The memory lease that covers the current step of the download.
     memory: Transfer<()>,
 }
 
 impl<P: Platform> Download<P> {
-    /// The length of the file, in bytes.
+    /// Returns the length of the file, in bytes.
     #[must_use]
     pub const fn length(&self) -> u64 {
         self.length
     }
 
-    /// Whether another caller has got the download's memory. The transport must then drop the unsent bytes.
+    /// Returns whether the download has been evicted to free memory for another caller. If so, the transport
+    /// must drop any unsent bytes.
     #[must_use]
     pub fn is_evicted(&self) -> bool {
         self.memory.is_evicted()
     }
 
-    /// Returns the next bytes, or `None` after the last. Call it when the client has taken the earlier ones.
+    /// Returns the next chunk of the file, or `None` at the end. Call it only once the client has consumed
+    /// the previous chunk.
     ///
     /// # Errors
-    /// The file was deleted meanwhile, the download was evicted, or the storage fails or stays busy.
+    /// Fails if the file has since been deleted, the download was evicted, or the storage fails or remains
+    /// busy.
     pub async fn read(&mut self) -> Result<Option<P::Passed>, Status> {
         if self.sent >= self.length {
             return Ok(None);
@@ -147,12 +158,13 @@ impl<P: Platform> Backend<P> {
         Ok(response.encode_to_vec())
     }
 
-    /// Stores a file, and resolves when it is served (ATCH-007). `read(n)` returns the next 1 to `n` bytes of the
-    /// body, or none at its end. Call [`Backend::admit`] first.
+    /// Stores an uploaded file, and resolves once it can be downloaded (ATCH-007). `read(n)` must return the
+    /// next 1 to `n` bytes of the body, or no bytes at its end. Call [`Backend::admit`] first.
     ///
     /// # Errors
-    /// ALREADY_EXISTS if the file is stored. PERMISSION_DENIED for a bad ticket, INVALID_ARGUMENT for a wrong length or
-    /// digest, RESOURCE_EXHAUSTED at a limit, UNIMPLEMENTED if files are off, and the errors of `read` and of the storage.
+    /// ALREADY_EXISTS if the file is already stored, PERMISSION_DENIED for an invalid ticket,
+    /// INVALID_ARGUMENT for a wrong length or digest, RESOURCE_EXHAUSTED if a limit is exceeded, and
+    /// UNIMPLEMENTED if files are disabled. Errors from `read` and from the storage are passed through.
     pub async fn put_file(
         &self,
         head: PutFile,
@@ -175,7 +187,7 @@ impl<P: Platform> Backend<P> {
             Ok(()) => self.ask_files(calls::FINISH, &pieces, context).await,
             Err(failure) => {
                 if !pieces.names.is_empty() {
-                    // If this is lost, the pieces are deleted an hour later.
+                    // Best-effort cleanup: if this call fails, the pieces are deleted an hour later anyway.
                     let abandon =
                         self.call(ObjectName::Files, calls::ABANDON, pieces.encode_to_vec(), context);
                     let _ = abandon.await;
@@ -188,7 +200,7 @@ impl<P: Platform> Backend<P> {
     /// Returns the length of a file, in bytes. Call [`Backend::admit`] first.
     ///
     /// # Errors
-    /// NOT_FOUND, UNIMPLEMENTED if files are off, and the errors of the storage.
+    /// NOT_FOUND if there is no such file, UNIMPLEMENTED if files are disabled, or a storage error.
     pub async fn file_length(&self, digest: Digest, context: &CallContext) -> Result<u64, Status> {
         self.file_settings()?;
         let range = Range {
@@ -199,13 +211,14 @@ impl<P: Platform> Backend<P> {
         decode_message(answer.await?).map(|Length { bytes }| bytes)
     }
 
-    /// Begins a download. Its caller pays for the whole file at once, so no rate limit cuts a download short.
+    /// Starts a download. The caller is charged for the whole file up front, so that no rate limit can
+    /// interrupt it.
     ///
     /// # Errors
-    /// Those of [`Backend::file_length`], and RESOURCE_EXHAUSTED at a limit.
+    /// Same as [`Backend::file_length`], plus RESOURCE_EXHAUSTED if a limit is exceeded.
     pub async fn get_file(self, digest: Digest, context: CallContext) -> Result<Download<P>, Status> {
         let length = self.file_length(digest, &context).await?;
-        // Memory comes first, so that a caller who is refused for it has paid nothing.
+        // Acquire memory before charging, so that a caller who is rejected for lack of memory pays nothing.
         let memory = self
             .acquire_for_transfer(length.min(SMALL_STEP_BYTES), &context)
             .await?;
@@ -222,7 +235,8 @@ impl<P: Platform> Backend<P> {
         })
     }
 
-    /// Writes the body as pieces, and adds their names to `pieces`. Fails unless the body has the length and the digest.
+    /// Stores the request body piece by piece, and appends the pieces' names to `pieces`. Fails unless the
+    /// body matches both `length` and the digest.
     async fn put_pieces(
         &self,
         pieces: &mut Pieces,
@@ -254,7 +268,7 @@ impl<P: Platform> Backend<P> {
             };
             let PieceName { name } = self.ask_files(calls::PUT, &put, context).await?;
             pieces.names.push(name);
-            // It keeps the memory of a small step, so that it does not wait for room again.
+            // Keep enough memory for a small step, so that the upload need not wait for memory again.
             memory.resize(memory_for(rest.min(SMALL_STEP_BYTES)));
         }
         let end = Wanted {
@@ -272,7 +286,7 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Acquires the first memory of a transfer, for a step of `step_bytes`.
+    /// Acquires a file transfer's initial memory lease, sized for a step of `step_bytes`.
     async fn acquire_for_transfer(&self, step_bytes: u64, context: &CallContext) -> Result<Lease, Status> {
         self.wait_for(self.file_memory(context), memory_for(step_bytes), 0, context)
             .await
@@ -289,7 +303,7 @@ impl<P: Platform> Backend<P> {
         decode_message(self.with_retries(call).await?)
     }
 
-    /// Repeats a call while the object restarts or is busy.
+    /// Runs `call`, retrying with backoff while the object is restarting or busy.
     async fn with_retries<T, F: Future<Output = Result<T, Status>>>(
         &self,
         call: impl Fn() -> F,
@@ -313,12 +327,14 @@ impl<P: Platform> Backend<P> {
     }
 }
 
-/// A piece is copied on its way.
+/// Returns the memory to reserve for a transfer step of `step_bytes`. The size is doubled because each piece
+/// is copied once in transit.
 fn memory_for(step_bytes: u64) -> u64 {
     2 * step_bytes.max(COUNTED_BYTES_MIN)
 }
 
-/// Returns the length of a download's next step, with `rest` bytes to go, and fits its `memory` to it.
+/// Returns the length of a download's next step, given `rest` remaining bytes, and resizes the `memory` lease
+/// to match.
 fn next_step(memory: &mut Lease, rest: u64) -> u64 {
     let large = rest.min(STEP_BYTES);
     if memory.try_resize(memory_for(large), LARGE_STEP_SPARE_BYTES) {

@@ -1,7 +1,8 @@
 //! The gRPC health protocol. All services share one status (OPS-004).
 //!
-//! A deployment is healthy if its platform is ready and both the Sequencer and the Registry respond. A response shows
-//! that the object's storage works, its schema is current, and its deployment record or key matches the configuration.
+//! A deployment is healthy if its platform is ready and both the Sequencer and the Registry respond. A
+//! response shows that the object's storage works, its schema is current, and its deployment record or key
+//! matches the configuration.
 
 use std::collections::HashMap;
 
@@ -36,12 +37,12 @@ const SERVICES: [&str; 12] = [
     "conclave.operator.v1.OperatorService",
 ];
 
-/// Whether health is reported for a service name.
+/// Returns whether the health protocol reports on the service with this name.
 pub(super) fn is_known(service: &str) -> bool {
     SERVICES.contains(&service)
 }
 
-/// A check that fails with at least this deadline shows that an object is down.
+/// The shortest deadline at which a failed health check counts as evidence that an object is down.
 const FAIR_DEADLINE_MS: u32 = 500;
 
 impl<P: Platform> Backend<P> {

@@ -1,7 +1,7 @@
 //! Reads a snapshot of each inbox's identity log and replays it (API-232). Start at `read_logs`.
 //!
-//! A log is append-only, so its consecutive pages form a snapshot as of the time the last page was read. Each page is
-//! replayed on arrival, so a log need not fit in memory.
+//! A log is append-only, so its consecutive pages form a snapshot as of the time the last page was read. Each
+//! page is replayed on arrival, so a log need not fit in memory.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ use crate::{
 /// Maximum log entries per page.
 const PAGE_ENTRIES: u32 = 1_000;
 
-/// An inbox's log, read in order to validate one update.
+/// An inbox's identity log, as read to validate one identity update.
 #[derive(Debug)]
 pub(super) struct Log {
     topic: Topic,
@@ -34,12 +34,13 @@ pub(super) struct Log {
     pub(super) head: u64,
     /// Whether the log already contains the update. If so, the replay stops.
     pub(super) is_stored: bool,
-    /// The result of the replay.
+    /// The history built by replaying the log, or the error if the log is damaged.
     pub(super) history: Result<History, IdentityFailure>,
 }
 
 impl<P: Platform> Backend<P> {
-    /// Reads the log for each update, given as topic and hash. Returns the logs in the same order.
+    /// Reads the identity log for each update, which is given as a topic and a message hash. Returns the logs
+    /// in the same order.
     pub(super) async fn read_logs(
         &self,
         updates: impl Iterator<Item = (Topic, MessageHash)>,
@@ -71,7 +72,7 @@ impl<P: Platform> Backend<P> {
         mut logs: Vec<(usize, Log)>,
         context: &CallContext,
     ) -> Result<Vec<(usize, Log)>, Status> {
-        // Pages go topic by topic, so everything before the last topic of a page is complete.
+        // Pages return topics in order, so every log before a page's last topic has been read completely.
         let mut first = 0;
         let mut max_bytes = SMALL_READ_BYTES;
         loop {

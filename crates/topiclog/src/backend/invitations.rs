@@ -1,5 +1,6 @@
-//! Any agent may publish on an invitation topic. This limits the size of such an envelope, because the owner must download
-//! all of it, and says which user has sent it, because a browser wants a push only for some.
+//! Special handling for invitation topics, on which any agent may publish. Limits the size of an invitation,
+//! because its recipient must download all of it. Also identifies the user who sent it, because a browser
+//! wants push notifications only for invitations from certain users.
 
 use bytes::Bytes;
 use conclave_crypto::invitation_topic;
@@ -10,10 +11,11 @@ use conclave_envelope::{
 use conclave_limits::{Caller, Login};
 use conclave_proto::xmtp::backend::v1::publish_error::Reason;
 
-/// The largest invitation that an endpoint opens, and room for the Welcome around it. A test compares it with the client's.
+/// The maximum size of an envelope on an invitation topic: the largest invitation that an endpoint accepts,
+/// plus the overhead of the Welcome that wraps it. A test checks it against the client's limit.
 const ENVELOPE_BYTES_MAX: usize = 48 * 1_024 + 64;
 
-/// The failure of the first envelope that is too large to be an invitation.
+/// Returns the failure for the first envelope on an invitation topic that exceeds the size limit, if any.
 pub(super) fn first_too_large(publish: &AdmittedPublish) -> Option<PublishFailure> {
     let index = publish.envelopes().iter().position(|envelope| {
         envelope.stored_bytes().len() > ENVELOPE_BYTES_MAX
@@ -23,7 +25,8 @@ pub(super) fn first_too_large(publish: &AdmittedPublish) -> Option<PublishFailur
     Some(PublishFailure::not_admitted(index, Reason::TooLarge, why))
 }
 
-/// The principal of the user who publishes an invitation. Empty for any other envelope or caller.
+/// Returns the principal id of the user who is publishing an invitation. The result is empty if the envelope
+/// is not an invitation or the caller is not a logged-in user.
 pub(super) fn inviter(envelope: &Admitted, caller: &Caller) -> Bytes {
     match caller.login() {
         Login::User(user) if invitation_topic::owner(envelope.topic().as_bytes()).is_some() => {

@@ -1,5 +1,5 @@
-//! Parallel lookups across shards: whether envelopes are already stored, and which inbox a handle or identifier belongs
-//! to.
+//! Parallel lookups across shards: whether envelopes are already stored, and which inbox a handle or
+//! identifier belongs to.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -16,7 +16,7 @@ use super::{Backend, CallContext, decode_message};
 use crate::platform::{ObjectName, Platform};
 
 impl<P: Platform> Backend<P> {
-    /// Whether each envelope is stored already.
+    /// Returns, for each envelope, whether it is already stored.
     pub(super) async fn find(
         &self,
         envelopes: &[&Admitted],
@@ -49,7 +49,8 @@ impl<P: Platform> Backend<P> {
         Ok(found)
     }
 
-    /// Maps claim and association keys to their inboxes. Keys without an inbox are omitted.
+    /// Looks up the inbox for each handle key in `claims` and each identifier key in `associations`. Keys
+    /// without an inbox are omitted from the result.
     pub(super) async fn resolve(
         &self,
         claims: &[Bytes],

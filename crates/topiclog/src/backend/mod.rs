@@ -1,19 +1,22 @@
-//! The stateless part of the backend: validates a request, calls the objects and responds. Start at `Backend::unary`.
+//! The stateless part of the backend, which validates a request, calls the Durable Objects and responds.
+//! Start at `Backend::unary`.
 //!
-//! - `admission`: checks and charges the caller of each request; `publish_cost` and `transfer` add its other costs;
-//! - [`publish`]: Publish; its [`validation`] reads stored state through [`histories`] and [`lookups`];
-//! - `invitations`: limits the size of an invitation, and names its user for a push;
+//! - `admission`: checks and charges each request's caller; `publish_cost` and `transfer` add the request's
+//!   other costs;
+//! - [`publish`]: Publish, whose [`validation`] reads stored state through [`histories`] and [`lookups`];
+//! - `invitations`: limits an invitation's size, and identifies its user for push notifications;
 //! - [`query`]: Query and QueryNewest; `sized_read` acquires their memory;
-//! - [`inboxes`]: serves GetInboxIds;
+//! - [`inboxes`]: GetInboxIds;
 //! - `wallets`: VerifySmartContractWalletSignatures;
-//! - `files`: CreateUpload, and the upload and download of a file;
-//! - [`registry`]: adds the caller to requests for the Registry, and caches GetSigner;
+//! - `files`: CreateUpload, and file uploads and downloads;
+//! - [`registry`]: attaches the caller to requests for the Registry, and caches GetSigner;
 //! - `push`: the RPCs for push notifications;
-//! - `operator`: the operator's commands; `restore` and `reshard`: the two that change the shards;
-//! - [`health`]: the health protocol;
-//! - `quotas`: limits each caller's use of memory and chain nodes; `receiving` counts a body as it arrives;
+//! - `operator`: the operator's commands; `restore` and `reshard` are the two that change the shards;
+//! - [`health`]: the health checking protocol;
+//! - `quotas`: limits each caller's use of memory and chain nodes; `receiving` accounts for a request body as
+//!   it arrives;
 //! - [`streams`]: opens streams;
-//! - `rerouting`: runs an RPC again if it assumed the wrong shard count;
+//! - `rerouting`: retries an RPC that assumed the wrong shard count;
 //! - [`routes`]: maps paths to RPCs.
 
 mod admission;
@@ -66,16 +69,16 @@ use routes::Route;
 /// Request metadata from the headers of a call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CallContext {
-    /// Time the caller allows, in milliseconds from now (`grpc-timeout`).
+    /// The caller's timeout, in milliseconds from now (`grpc-timeout`).
     pub deadline_ms: Option<u32>,
-    /// The header `conclave-expected-router-instance`. Only Publish reads it.
+    /// The value of the `conclave-expected-router-instance` header. Only Publish uses it.
     pub expected_router_instance: Option<String>,
-    /// Who sent the request.
+    /// The sender of the request.
     pub caller: Caller,
 }
 
 impl CallContext {
-    /// A call by `caller` that has no other headers.
+    /// Creates the context for a call from `caller`, with no deadline and no expected Router instance.
     #[must_use]
     pub const fn of(caller: Caller) -> Self {
         Self {
@@ -85,7 +88,8 @@ impl CallContext {
         }
     }
 
-    /// A call by the operator or by the deployment itself. No limit applies to it.
+    /// Creates the context for a call from the operator or from the deployment itself. Such calls are exempt
+    /// from limits.
     #[must_use]
     pub const fn operator() -> Self {
         Self::of(Caller::operator())
@@ -95,23 +99,26 @@ impl CallContext {
 /// The result of a unary RPC.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply<R = Bytes> {
-    /// The encoded response message, or the status.
+    /// The encoded response message, or the error status.
     pub result: Result<R, Status>,
-    /// The value of the response header `conclave-router-instance`, where one is known.
+    /// The value for the `conclave-router-instance` response header, if known.
     pub router_instance: Option<String>,
 }
 
-/// Serves the RPCs of a deployment. Its only state is caches, so any number of instances can run at once.
+/// The handler for a deployment's RPCs. It holds no state other than caches, so any number of instances can
+/// run concurrently.
 #[derive(Debug)]
 pub struct Backend<P: Platform> {
     platform: P,
     configuration: Rc<Configuration>,
     isolate: Rc<Isolate>,
-    /// Valid only in a backend that `rerouting` or `routed_by` made.
+    /// The mapping from topics to shards. Valid only in a backend created by `rerouting` or `routed_by`.
     routing: Routing,
-    /// Whether an object has refused `routing`. The RPC itself may report another error.
+    /// Whether an object has rejected a call because `routing` assumes the wrong shard count. Tracked
+    /// separately because the RPC itself may report a different error.
     was_moved: Cell<bool>,
-    /// The Router instance from the latest answer, for responses that do not call an object.
+    /// The Router instance most recently reported by an object, cached for RPCs that respond without calling
+    /// one.
     router_instance: Rc<RefCell<Option<String>>>,
     links: Option<ShardLinks<P>>,
 }
@@ -138,7 +145,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Returns a backend that sends a publish on one of `links` where it can, which costs less than a call.
+    /// Returns a backend that publishes over `links` (a stream's open connections to the shards) where
+    /// possible, which is cheaper than a separate call.
     #[must_use]
     pub fn publishing_over(&self, links: ShardLinks<P>) -> Self {
         Self {
@@ -147,31 +155,33 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Returns the kind of the RPC at `path` (`/package.Service/Method`), or `None` for an unknown path. Pass server
-    /// streams to [`Backend::stream`], bidirectional streams to [`Backend::duplex`], and all others to
+    /// Returns the kind of the RPC at `path` (`/package.Service/Method`), or `None` for an unknown path. Pass
+    /// server streams to [`Backend::stream`], bidirectional streams to [`Backend::duplex`], and all others to
     /// [`Backend::unary`].
     #[must_use]
     pub fn kind(path: &str) -> Option<RpcKind> {
         routes::kind(path)
     }
 
-    /// Returns `path` as a static string if it is served. The result comes from a fixed set, never from the request.
+    /// Returns `path` as a static string if it names an RPC that the backend serves. The result comes from a
+    /// fixed set, never from the request.
     #[must_use]
     pub fn served_path(path: &str) -> Option<&'static str> {
         routes::served_path(path)
     }
 
-    /// The longest request for `path`, in bytes, if it has a lower limit of its own than `max_request_bytes`.
+    /// Returns the maximum request size for `path`, in bytes, if that RPC has its own limit below
+    /// `max_request_bytes`.
     #[must_use]
     pub fn short_request_bytes(path: &str) -> Option<u64> {
         routes::short_request_bytes(path)
     }
 
-    /// Runs the unary RPC at `path`. `wire_length` is the length of the request message in bytes as the client encoded
-    /// it.
+    /// Runs the unary RPC at `path`. `wire_length` is the length of the request message as the client encoded
+    /// it, in bytes.
     ///
-    /// A response that is longer than max_response_bytes fails with OUT_OF_RANGE, though a publish may have committed
-    /// by then (API-224, API-283).
+    /// If the response exceeds max_response_bytes, the RPC fails with OUT_OF_RANGE, although a publish may
+    /// already have committed (API-224, API-283).
     pub async fn unary(
         &self,
         path: &str,
@@ -192,7 +202,7 @@ impl<P: Platform> Backend<P> {
     /// Opens the server stream at `path`. Resolves when its first frame is ready.
     ///
     /// # Errors
-    /// The status the stream fails with before its first frame.
+    /// Returns the stream's status if it fails before the first frame.
     pub async fn stream(
         &self,
         path: &str,
@@ -213,8 +223,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Opens the bidirectional stream at `path` without waiting for a request (API-250). Resolves when the first frame
-    /// is ready.
+    /// Opens the bidirectional stream at `path` without waiting for a request (API-250). Resolves when the
+    /// first frame is ready.
     ///
     /// # Errors
     /// The stream's status, if it fails before the first frame.
@@ -292,7 +302,7 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// How long one call to an object or a chain may take, in milliseconds.
+    /// Returns the timeout for one call to an object or a chain node, in milliseconds.
     fn call_deadline_ms(&self, context: &CallContext) -> u32 {
         let max = self.configuration.max_call_duration_ms;
         context.deadline_ms.map_or(max, |ms| ms.min(max))
@@ -386,7 +396,8 @@ impl<P: Platform> Backend<P> {
     }
 }
 
-/// Decodes a request. Failure is INVALID_ARGUMENT, because a retry cannot succeed.
+/// Decodes a client's request. Fails with INVALID_ARGUMENT if it is malformed, because a retry cannot
+/// succeed.
 fn decode<T: Message + Default>(message: Bytes) -> Result<T, Status> {
     T::decode(message)
         .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))

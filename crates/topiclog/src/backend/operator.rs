@@ -1,7 +1,8 @@
-//! Runs the operator's commands by calling the objects. The transport has already checked the operator's token.
+//! Runs the operator's commands by calling the objects. The transport has already checked the operator's
+//! token.
 //!
-//! A command that involves all objects runs here, close to them. [`crate::host`] explains why the order of the steps of
-//! a backup and a restore matters.
+//! Commands that involve every object are coordinated here, close to the objects. [`crate::host`] explains
+//! why the order of the steps matters in a backup and a restore.
 
 use conclave_envelope::{Topic, topic::TopicKind};
 use conclave_grpc_web::Status;
@@ -19,16 +20,18 @@ use crate::{
     platform::{ObjectName, Platform},
 };
 
-/// How long an object may take to report its state, in milliseconds.
+/// The timeout for an object to report its state, in milliseconds.
 const INSPECT_DEADLINE_MS: u32 = 4_000;
-/// How long an object may take for any other command, in milliseconds. Dropping large tables is the slowest.
+/// The timeout for an object to run an operator command other than a state report, in milliseconds. Dropping
+/// large tables takes the longest.
 pub(super) const COMMAND_DEADLINE_MS: u32 = 60_000;
 
 impl<P: Platform> Backend<P> {
-    /// Runs one command of the operator.
+    /// Runs an operator command.
     ///
     /// # Errors
-    /// INVALID_ARGUMENT or FAILED_PRECONDITION if the command does not fit the deployment, or the failure of an object.
+    /// INVALID_ARGUMENT or FAILED_PRECONDITION if the command is not valid for this deployment, or the error
+    /// returned by an object.
     pub async fn operate(&self, command: &Command) -> Result<Body, Status> {
         match command {
             Command::Status => Ok(self.routed_for_report().await.describe().await),
@@ -93,7 +96,8 @@ impl<P: Platform> Backend<P> {
         Ok(self.routed_by(self.layout().await?.shard_count))
     }
 
-    /// A report is most needed when shard 0 does not answer, so it then uses the last known count.
+    /// Returns a backend routed by the current shard count, for a status report. Falls back to the last known
+    /// count if shard 0 does not respond, because that is when a report is needed most.
     async fn routed_for_report(&self) -> Self {
         self.routed_by(
             self.layout()
@@ -102,14 +106,16 @@ impl<P: Platform> Backend<P> {
         )
     }
 
-    /// What each shard stores, by shard number. `None` for a shard that does not answer. Wakes every shard.
+    /// Returns the storage usage of each shard, indexed by shard number, with `None` for a shard that does
+    /// not respond. Wakes every shard.
     pub async fn shard_sizes(&self) -> Vec<Option<ShardStorage>> {
         let count = self.routed_for_report().await.routing.shard_count();
         let shards = Vec::from_iter((0..count).map(ObjectName::Shard));
         self.inspect(&shards).await.iter().map(ShardStorage::of).collect()
     }
 
-    /// The counters of the Dispatcher, which this wakes. Empty if it does not answer.
+    /// Returns the Dispatcher's push notification counters, or an empty list if it does not respond. Wakes
+    /// the Dispatcher.
     pub async fn push_counts(&self) -> Vec<(String, u64)> {
         let reports = self.inspect(&[ObjectName::Dispatcher]).await;
         let counts = reports
@@ -119,13 +125,13 @@ impl<P: Platform> Backend<P> {
         Vec::from_iter(counts.filter_map(|(name, value)| Some((name.clone(), value.as_u64()?))))
     }
 
-    /// The most bytes that one shard can store.
+    /// Returns the storage capacity of one shard, in bytes.
     #[must_use]
     pub fn shard_capacity_bytes(&self) -> u64 {
         self.configuration.budgets.shard_bytes()
     }
 
-    /// The counts of this process, for the metrics.
+    /// Returns this process's activity counters, for the metrics.
     #[must_use]
     pub fn activity(&self) -> Vec<Count> {
         self.isolate.activity().counts()
@@ -136,7 +142,8 @@ impl<P: Platform> Backend<P> {
         let status = self.ask_sequencer("status", &CallContext::operator()).await;
         let status = status.and_then(|status| decode_message::<GetStatusResponse>(&status[..]));
         let known = status.as_ref().ok();
-        // A Sequencer that has just failed to answer is not asked again.
+        // Skip the health check if the Sequencer has just failed to respond, because the check would call it
+        // again.
         let is_serving = known.is_some() && self.is_serving(&CallContext::operator()).await;
         Body::from(json!({
             "identifier": self.configuration.identifier,
@@ -164,7 +171,8 @@ impl<P: Platform> Backend<P> {
         reports.collect()
     }
 
-    /// Checks that every object works, so that none is paused while another one starts or fails. Returns the objects.
+    /// Wakes every object, checks that it is working, and returns the list of objects. Doing this first
+    /// avoids pausing some objects while another is still starting or failing.
     pub(super) async fn wake_objects(&self) -> Result<Vec<ObjectName>, Status> {
         // Creates the deployment record if this is the first call ever.
         self.ask_sequencer("instance", &CallContext::operator()).await?;
@@ -176,14 +184,14 @@ impl<P: Platform> Backend<P> {
         Ok(objects)
     }
 
-    /// An id for a backup or a reshard.
+    /// Generates a random id for a backup or a reshard.
     pub(super) fn new_id(&self) -> String {
         let mut id = [0; 16];
         self.platform.random(&mut id);
         hex::encode(id)
     }
 
-    /// Makes every object take a snapshot of the same moment.
+    /// Starts a backup by having every object take a snapshot at the same point in time.
     async fn begin_backup(&self) -> Result<Body, Status> {
         let objects = self.wake_objects().await?;
         let keys = self.registry_keys().await?;
@@ -217,7 +225,8 @@ impl<P: Platform> Backend<P> {
         })))
     }
 
-    /// Changes who may call. This process applies the change at once, and the others at their next refresh.
+    /// Runs a Registry command that changes who may call the deployment. The change takes effect in this
+    /// process immediately, and in other processes at their next access list refresh.
     async fn change_access(&self, command: &Command) -> Result<Body, Status> {
         let response = self
             .command(ObjectName::Registry, command, COMMAND_DEADLINE_MS)
@@ -226,11 +235,13 @@ impl<P: Platform> Backend<P> {
         Ok(response)
     }
 
-    /// The Registry comes first, because it can refuse. The other objects need nothing from it, so a repeat finishes the work.
+    /// Removes a user's id from every object. The Registry goes first because it may reject the command. The
+    /// other objects do not depend on its result, so retrying completes an interrupted erasure.
     async fn erase_user(&self, command: &Command) -> Result<Body, Status> {
         let response = self.change_access(command).await?;
         let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
-        // Files may have been on in the past.
+        // Include the files object even if files are disabled, because they may have been enabled in the
+        // past.
         let objects = Vec::from_iter(shards.chain([ObjectName::Dispatcher, ObjectName::Files]));
         self.command_all(&objects, command, COMMAND_DEADLINE_MS).await?;
         Ok(response)
@@ -245,7 +256,7 @@ impl<P: Platform> Backend<P> {
         Ok(ObjectName::Shard(self.routing.shard_of(topic.as_bytes())))
     }
 
-    /// All objects of the deployment. The first one acts as the Sequencer.
+    /// Returns all of the deployment's objects, starting with the one that acts as the Sequencer.
     pub(super) fn objects(&self) -> Vec<ObjectName> {
         let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
         let mut objects = Vec::from_iter(
@@ -277,7 +288,8 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Sends a command to several objects at once. Waits for all of them, and fails if any fails.
+    /// Sends a command to several objects concurrently. Waits for all of them, and fails if any of them
+    /// fails.
     pub(super) async fn command_all(
         &self,
         objects: &[ObjectName],
@@ -302,7 +314,7 @@ impl<P: Platform> Backend<P> {
         .await
     }
 
-    /// Sends a command to one object. An error names the object.
+    /// Sends a command to one object. Error messages are prefixed with the object's name.
     pub(super) async fn command(
         &self,
         object: ObjectName,

@@ -1,4 +1,5 @@
-//! Publish: admits the envelopes, then sends them all to the lowest-numbered shard involved (contract section 3).
+//! Publish: admits the envelopes, then sends them all to the lowest-numbered shard involved (contract section
+//! 3).
 
 use bytes::Bytes;
 use conclave_envelope::{
@@ -32,7 +33,8 @@ impl<P: Platform> Backend<P> {
         result.map(|(response, _)| response.encode_to_vec())
     }
 
-    /// Returns the response and the number of new envelopes.
+    /// Validates, charges and stores a publish. Returns the response and the number of envelopes that were
+    /// new.
     async fn admit_and_store(
         &self,
         message: Bytes,
@@ -82,7 +84,7 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn store(&self, request: &StoreRequest, context: &CallContext) -> Result<Bytes, Status> {
-        // With room for the count, so that adding it does not copy megabytes.
+        // Reserve space for the shard count, so that appending it does not reallocate and copy megabytes.
         let mut encoded = Vec::with_capacity(request.encoded_len() + moved::COUNT_BYTES_MAX);
         request.encode_raw(&mut encoded);
         moved::name_count(&mut encoded, &self.routing);
@@ -102,8 +104,8 @@ impl<P: Platform> Backend<P> {
         self.heard(answer::decode(answered?))
     }
 
-    /// Returns the error with the lowest index: `failure`, unless an earlier envelope fails validation (API-223). An
-    /// outage during that validation does not count as a failure.
+    /// Returns the error with the lowest index: `failure`, unless an earlier envelope fails validation
+    /// (API-223). An outage during that validation does not count as a failure.
     async fn lowest_refusal(
         &self,
         before: &AdmittedPublish,
@@ -131,7 +133,8 @@ fn to_new(admitted: &Admitted, caller: &Caller) -> NewEnvelope {
     }
 }
 
-/// Builds one entry per envelope, in request order (API-221). `receipts` has one per distinct envelope.
+/// Builds the response metadata: one entry per envelope, in request order (API-221). `receipts` contains one
+/// receipt per distinct envelope.
 fn metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::EnvelopeMeta>, Status> {
     let mut receipt_by_index = vec![None; publish.envelopes().len()];
     let mut receipts_left = receipts.iter();
@@ -158,7 +161,7 @@ fn to_meta(admitted: &Admitted, receipt: &Receipt) -> wire::EnvelopeMeta {
     meta::build(topic, hash, admitted.is_commit_or_proposal(), *receipt)
 }
 
-/// The status of a publish that is refused (API-223).
+/// Converts a publish failure to the status that the client receives (API-223).
 fn refusal(failure: &PublishFailure) -> Status {
     let message = failure.to_string();
     match failure {

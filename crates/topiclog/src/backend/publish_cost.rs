@@ -8,12 +8,14 @@ use prost::encoding::{DecodeContext, decode_key, skip_field};
 
 use crate::callers::Meter;
 
-/// The number of the field `PublishRequest.envelopes`.
+/// The protobuf field number of `PublishRequest.envelopes`.
 const ENVELOPES_FIELD: u32 = 1;
-/// The early check reads this many fields at most. A longer request is left to the parser, which may find it invalid.
+/// The maximum number of protobuf fields to scan when counting envelopes. A request with more is left to the
+/// full parser, which may reject it as invalid.
 const FIELDS_MAX: usize = 10_000;
 
-/// Refuses a caller that has no room for the encoded `request`, without parsing or hashing an envelope.
+/// Rejects the encoded publish `request` if its envelope count would exceed the caller's rate limit, without
+/// parsing or hashing any envelope.
 pub(super) fn refuse_early(meter: &Meter, request: &[u8]) -> Result<(), Status> {
     match count_envelopes(request) {
         Some(count) if count > 1 && meter.delay_ms(Category::Publish, count) > 0 => {
@@ -23,7 +25,8 @@ pub(super) fn refuse_early(meter: &Meter, request: &[u8]) -> Result<(), Status> 
     }
 }
 
-/// Counts the envelopes without parsing them. `None` if the request is malformed or has too many fields.
+/// Counts the envelopes in an encoded publish request without parsing them. Returns `None` if the request is
+/// malformed or has too many fields.
 pub(super) fn count_envelopes(mut request: &[u8]) -> Option<usize> {
     let mut count = 0;
     for _ in 0..=FIELDS_MAX {
@@ -37,10 +40,12 @@ pub(super) fn count_envelopes(mut request: &[u8]) -> Option<usize> {
     None
 }
 
-/// Charges the `envelopes` that parsed. They are validated even if a later one is malformed, so they are never free.
+/// Charges the caller for the `envelopes` that parsed successfully. They are validated even if a later
+/// envelope is malformed, so they are charged in that case too.
 ///
 /// # Errors
-/// RESOURCE_EXHAUSTED at a rate limit, and PERMISSION_DENIED for an invitation from a caller that is no agent.
+/// RESOURCE_EXHAUSTED if a rate limit is exceeded, and PERMISSION_DENIED if a caller that is not an agent
+/// publishes an invitation.
 pub(super) fn charge(meter: &Meter, caller: &Caller, envelopes: &[Admitted]) -> Result<(), Status> {
     meter.spend(Category::Publish, envelopes.len().max(1))?;
     let mut invitations = 0;

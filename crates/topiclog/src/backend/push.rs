@@ -1,4 +1,5 @@
-//! The RPCs of `NotificationService` and `WebPushService`: checks and charges each request, then asks the Dispatcher.
+//! The RPCs of `NotificationService` and `WebPushService`. Each request is validated and charged, then
+//! forwarded to the Dispatcher.
 
 use bytes::Bytes;
 use conclave_envelope::Topic;
@@ -81,7 +82,8 @@ impl<P: Platform> Backend<P> {
     async fn update_subscriptions(&self, message: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
         let request = request::decode_update(message)?;
         let meter = self.meter(&context.caller);
-        // An update without adds renews its recipient, which is a write too.
+        // Charge at least one unit, because even an update that adds nothing renews its recipient, which
+        // costs a write.
         meter.spend(Category::Push, request.adds.len().max(1))?;
         let added = Vec::from_iter(
             request
@@ -90,7 +92,7 @@ impl<P: Platform> Backend<P> {
                 .filter_map(|add| Topic::parse(&add.topic).ok()),
         );
         let Parsed { owner, content } = request::update(request, self.configuration.limits.editions)?;
-        // A push tells when an envelope arrives, so a subscriber must be allowed to read the topic.
+        // A push reveals when an envelope arrives, so the subscriber must be allowed to read the topic.
         match content.and_then(|changes| meter.check_may_read(&added).map(|()| changes)) {
             Ok(changes) => {
                 let payer = self.push_payer(&context.caller);
@@ -105,12 +107,14 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// An unknown recipient and a wrong secret come before any other fault of a request (PUSH-253).
+    /// Checks that the push recipient exists and that its secret is correct. These two errors take precedence
+    /// over any other problem with a request (PUSH-253).
     async fn check_owner(&self, owner: &Owner, context: &CallContext) -> Result<(), Status> {
         self.ask_dispatcher("check", owner, context).await.map(drop)
     }
 
-    /// The same caller pays as for stored envelopes.
+    /// Returns the account to charge for push subscriptions, which is the same one that pays for the caller's
+    /// stored envelopes.
     fn push_payer(&self, caller: &Caller) -> Payer {
         let payer = self.configuration.budgets.payer(payers(caller));
         Payer {

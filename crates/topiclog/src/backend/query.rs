@@ -64,7 +64,8 @@ impl<P: Platform> Backend<P> {
         let read = async |shard: u32, bytes: u64, pages: &[PageResponse]| -> Result<PageResponse, Status> {
             let room = missing(pages);
             if room == 0 {
-                // This shard has refused before, so it has envelopes.
+                // The page is full. This shard rejected the earlier read as too large, so it must have more
+                // envelopes.
                 return Ok(empty_page(true));
             }
             let request = request(shard, room, bytes);

@@ -1,7 +1,8 @@
 //! Gives each caller a quota of an isolate's memory and of its connections to chain nodes (docs/limits.md).
 //!
-//! Each resource is a [`Pool`], and a call acquires a lease before it allocates. If its caller has no room, the call
-//! retries with exponential backoff for a few seconds. It then evicts readers and transfers, or is refused.
+//! Each resource is a [`Pool`], from which a call acquires a lease before it allocates. If the caller has no
+//! capacity left, the call retries with exponential backoff for a few seconds, evicting readers and transfers
+//! where it can, and is rejected if that fails.
 
 use std::cell::RefCell;
 
@@ -19,33 +20,39 @@ use crate::{
     status,
 };
 
-/// The requests to chain nodes that one isolate runs at once.
+/// The maximum number of concurrent requests to chain nodes per isolate.
 const CHAIN_REQUESTS_MAX: u64 = 36;
-/// The calls that may wait for room in one isolate.
+/// The maximum number of calls per isolate that can be waiting for a lease.
 const WAITING_CALLS_MAX: u64 = 768;
-/// How long a call waits for room, in milliseconds.
+/// How long a call waits for a lease before it is rejected, in milliseconds.
 const WAIT_MS_MAX: u32 = 5_000;
-/// How often a waiting call tries to evict, in milliseconds. Running calls usually make room sooner.
+/// How often a call that is waiting for a lease attempts an eviction, in milliseconds. Running calls usually
+/// free enough capacity sooner.
 const EVICTION_INTERVAL_MS: u32 = 1_000;
-/// After this wait, in milliseconds, it also evicts half-sent frames, whose streams then end without a status.
+/// How long a call waits before it also evicts partially sent frames, in milliseconds. The affected streams
+/// end without a status.
 const EVICT_ALL_AFTER_MS: u32 = 4_000;
-/// The longest pause between two attempts to get a lease, in milliseconds.
+/// The maximum delay between two attempts to acquire a lease, in milliseconds.
 const BACKOFF_MS_MAX: u32 = 200;
 
-/// The memory of a call apart from its messages, in bytes.
+/// The memory overhead of a call, excluding its messages, in bytes.
 pub(super) const CALL_BYTES: u64 = 4 << 10;
-/// The memory for slow requests whose caller is not admitted, in bytes. It is separate, because anybody can fill it.
+/// The size of the memory pool for slow requests from callers that have not been admitted, in bytes. It is a
+/// separate pool because anyone can fill it.
 const UNADMITTED_BYTES_MAX: u64 = 8 << 20;
-/// The health Watch streams of one isolate. Each takes about 16 KiB, and anybody can open one.
+/// The maximum number of health Watch streams per isolate. Each uses about 16 KiB, and anyone can open one.
 const WATCHES_MAX: u64 = 256;
-/// The memory for uploads and downloads of files, in bytes. It is separate, so that slow transfers delay no post.
+/// The size of the memory pool for file uploads and downloads, in bytes. It is a separate pool so that slow
+/// transfers cannot delay posts.
 const FILE_BYTES_MAX: u64 = 16 << 20;
-/// The room that calls on WebSockets leave for other calls, in bytes. A request of the default maximum fits into it.
+/// The memory that calls over WebSockets must leave free for other calls, in bytes. It is enough for one
+/// request of the default maximum size.
 const SOCKET_CALLS_SPARE_BYTES: u64 = 12 << 20;
 
-/// The topics of a publish that `Budgets::wide_publish` does not count.
+/// The number of topics in each publish that are exempt from the `Budgets::wide_publish` rate limit.
 const FREE_TOPICS: usize = 16;
-/// The callers whose wide publishes an isolate remembers.
+/// The maximum number of callers for which an isolate tracks the rate of wide publishes (publishes to many
+/// topics).
 const WIDE_PUBLISHERS_MAX: usize = 1_024;
 
 /// The limited resources of one isolate.
@@ -61,12 +68,13 @@ pub(crate) struct Quotas {
     wide_publishes: RefCell<BucketTable<CallerId>>,
 }
 
-/// The caller whose quota a call uses.
+/// Returns the caller whose quota a call counts against.
 fn holder(context: &CallContext) -> Option<CallerId> {
     context.caller.account().map(CallerId::whole_site)
 }
 
-/// One attempt to grow `lease`, with or without an `eviction`.
+/// Makes one attempt to grow `lease` to `units` while leaving `spare` units free, and returns whether it
+/// succeeded. If `eviction` is set, other leases may be evicted to make space.
 pub(super) fn try_grow(
     lease: &mut Lease,
     units: u64,
@@ -80,7 +88,8 @@ pub(super) fn try_grow(
     }
 }
 
-/// The caller that an object charges for loading archived bodies or moving files, as text. Empty for nobody.
+/// Returns the id of the caller that an object should charge for loading archived bodies or transferring
+/// files, or an empty string if there is no one to charge.
 pub(super) fn reader(context: &CallContext) -> String {
     holder(context)
         .map(|caller| caller.to_string())
@@ -88,13 +97,13 @@ pub(super) fn reader(context: &CallContext) -> String {
 }
 
 impl<P: Platform> Backend<P> {
-    /// Starts an empty lease on the isolate's memory, in bytes, for the caller.
+    /// Creates an empty lease for the caller on the isolate's memory pool, which is measured in bytes.
     #[must_use]
     pub fn memory(&self, context: &CallContext) -> Lease {
         self.lease(&self.quotas().memory, context)
     }
 
-    /// Starts an empty lease on the memory for files, in bytes.
+    /// Creates an empty lease on the memory pool for file transfers, which is measured in bytes.
     pub(super) fn file_memory(&self, context: &CallContext) -> Lease {
         self.public_lease(&self.quotas().files, context)
     }
@@ -107,10 +116,11 @@ impl<P: Platform> Backend<P> {
         )
     }
 
-    /// Acquires the memory for a request whose `bytes` are all here. [`Backend::receive_request`] is for all others.
+    /// Acquires the memory for a request of `bytes` bytes that has already been received in full. Use
+    /// [`Backend::receive_request`] for a request that is still arriving.
     ///
     /// # Errors
-    /// RESOURCE_EXHAUSTED if the caller gets no room within five seconds.
+    /// RESOURCE_EXHAUSTED if the memory does not become available within five seconds.
     pub async fn acquire_for_request(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
         self.grow_for_request(self.memory(context), bytes, context).await
     }
@@ -121,13 +131,14 @@ impl<P: Platform> Backend<P> {
         bytes: u64,
         context: &CallContext,
     ) -> Result<Lease, Status> {
-        // The spare room lets the calls that have arrived finish.
+        // Leave half the request's size free, so that calls that have already been received can finish.
         self.wait_for(lease, CALL_BYTES + memory_for(bytes), bytes / 2, context)
             .await
             .ok_or_else(|| status::busy("memory"))
     }
 
-    /// Acquires `bytes` for a caller that is not admitted. Never waits.
+    /// Acquires `bytes` of memory for a caller that has not been admitted. Fails immediately instead of
+    /// waiting.
     pub(super) fn acquire_before_admission(
         &self,
         bytes: u64,
@@ -140,7 +151,7 @@ impl<P: Platform> Backend<P> {
             .ok_or_else(|| status::busy("memory"))
     }
 
-    /// Acquires the slot of a health Watch. Never waits.
+    /// Acquires a slot for a health Watch stream. Fails immediately instead of waiting.
     pub(super) fn acquire_watch(&self, context: &CallContext) -> Result<Lease, Status> {
         let mut lease = self.public_lease(&self.quotas().watches, context);
         lease
@@ -149,7 +160,8 @@ impl<P: Platform> Backend<P> {
             .ok_or_else(|| status::busy("watches"))
     }
 
-    /// Acquires `bytes` for a call on an admitted WebSocket, if there is plenty of room. Never waits.
+    /// Acquires `bytes` of memory for a call over an admitted WebSocket. Returns `None` without waiting if
+    /// that would leave too little for other calls.
     #[must_use]
     pub fn acquire_for_socket_call(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
         let mut lease = self.memory(context);
@@ -162,7 +174,8 @@ impl<P: Platform> Backend<P> {
             .ok_or_else(|| status::busy("memory"))
     }
 
-    /// Acquires the memory to decode a publish. Many small envelopes need far more than their length.
+    /// Acquires the memory needed to decode a publish. A request with many small envelopes needs far more
+    /// memory than its encoded length.
     pub(super) async fn acquire_for_publish(
         &self,
         message: &Bytes,
@@ -175,7 +188,7 @@ impl<P: Platform> Backend<P> {
         .await
     }
 
-    /// Acquires the connections to check this many wallet signatures.
+    /// Acquires the chain node connections needed to verify `signatures` wallet signatures.
     pub(super) async fn acquire_chain_requests(
         &self,
         signatures: usize,
@@ -187,7 +200,8 @@ impl<P: Platform> Backend<P> {
             .ok_or_else(|| status::busy("chain_requests"))
     }
 
-    /// Limits publishes to many topics. Each one keeps all shards busy at once, which no queue can make fair.
+    /// Applies the rate limit for publishes that span many topics. Such a publish occupies all shards
+    /// simultaneously, so queueing alone cannot keep things fair.
     pub(super) fn charge_wide_publish(
         &self,
         publish: &AdmittedPublish,
@@ -213,7 +227,8 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Grows `lease` as soon as there is room.
+    /// Grows `lease` to `units`, waiting until that leaves `spare` units free. Returns `None` if the capacity
+    /// does not become available in time.
     pub(super) async fn wait_for(
         &self,
         mut lease: Lease,
@@ -226,8 +241,11 @@ impl<P: Platform> Backend<P> {
         has_grown.then_some(lease)
     }
 
-    /// Repeats an `attempt` to get room until it succeeds or the time is over. It uses timers, because one request must not
-    /// wake another: the runtime would run the woken code in the wrong request's context.
+    /// Retries an `attempt` to acquire capacity, with backoff, until it succeeds or the wait times out.
+    /// Returns whether it succeeded.
+    ///
+    /// Polls on a timer because one request must not wake another: the runtime would run the woken code in
+    /// the wrong request's context.
     pub(super) async fn retry(
         &self,
         mut attempt: impl FnMut(Option<Eviction>) -> bool,
@@ -235,7 +253,8 @@ impl<P: Platform> Backend<P> {
     ) -> bool {
         let mut slot = self.lease(&self.quotas().waiting_calls, context);
         if !slot.try_resize(1, 0) {
-            // Otherwise those who fill the memory could also fill the slots, and never be evicted.
+            // With no slot to wait in, evict immediately. Otherwise callers that fill the memory could also
+            // take every slot and so never be evicted.
             return attempt(Some(Eviction::All));
         }
         let mut waited_ms = 0;
@@ -255,7 +274,8 @@ impl<P: Platform> Backend<P> {
         false
     }
 
-    /// Starts a lease on a pool that callers with a login need. Guests get only their share of it.
+    /// Creates an empty lease on a pool that logged-in callers depend on. Guests (callers without a login)
+    /// are limited to their share of the pool.
     fn lease(&self, pool: &Pool, context: &CallContext) -> Lease {
         match context.caller.is_guest() {
             true => pool.guest_lease(holder(context).as_ref(), self.platform.now_ns()),
@@ -263,7 +283,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Starts a lease on a pool for requests that carry no credential, in which all callers are alike.
+    /// Creates an empty lease on a pool for requests that carry no credential, where all callers are treated
+    /// equally.
     fn public_lease(&self, pool: &Pool, context: &CallContext) -> Lease {
         pool.lease(holder(context).as_ref(), self.platform.now_ns())
     }

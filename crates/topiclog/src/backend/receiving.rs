@@ -1,5 +1,5 @@
-//! Receives the bytes of a request or a file. A client can declare any length and send nothing, so memory is counted
-//! only as bytes arrive (docs/decisions/0047-who-pays.md). Start at `Backend::receive`.
+//! Receives the body of a request or a file upload. A client can declare any length and then send nothing, so
+//! memory is reserved only as bytes arrive (docs/decisions/0047-who-pays.md). Start at `Backend::receive`.
 
 use std::pin::pin;
 
@@ -14,37 +14,43 @@ use super::{
 };
 use crate::{platform::Platform, status::busy};
 
-/// The most bytes of one read. They are not counted while they wait for room.
+/// The maximum size of one read from a request body. These bytes are not yet accounted for while the upload
+/// waits for memory.
 const READ_BYTES_MAX: u64 = 16 << 10;
-/// How often a silent upload checks whether it was evicted, in milliseconds.
+/// How often an idle upload checks whether it has been evicted, in milliseconds.
 const EVICTION_CHECK_MS: u32 = 1_000;
-/// How long anybody may take before it is admitted, in milliseconds. An honest client needs one round trip.
+/// How long a caller that has not been admitted may take before it needs a memory lease, in milliseconds. An
+/// honest client needs only one round trip.
 const GRACE_MS: u32 = 2_000;
 
-/// What [`Backend::receive`] reads.
+/// How much [`Backend::receive`] should read, and how it should reserve the memory.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wanted {
-    /// It waits for the room for this many bytes.
+    /// The number of bytes that must be read, waiting for memory if necessary.
     pub(super) bytes_min: u64,
-    /// It reads on to this many while there is room.
+    /// The maximum number of bytes to read. Beyond `bytes_min`, reading continues only while memory is
+    /// available.
     pub(super) bytes_max: u64,
-    /// The room that the caller needs afterwards, in bytes.
+    /// The memory that must remain available to the caller after the read, in bytes.
     pub(super) spare_bytes: u64,
-    /// The limit that a refusal names.
+    /// The limit category to report if the read is rejected.
     pub(super) category: &'static str,
 }
 
-/// A buffer grows by doubling, and its bytes are copied on their way to an object.
+/// Returns the memory to reserve for a body of `bytes` bytes. The size is doubled because the buffer grows by
+/// doubling and its contents are copied when sent to an object.
 pub(super) const fn memory_for(bytes: u64) -> u64 {
     2 * bytes
 }
 
 impl<P: Platform> Backend<P> {
-    /// Receives a request's body, up to `bytes_max`, and returns it with the memory of its call. `read(n)` returns the
-    /// next 1 to `n` bytes, or none at the end of the body. It must have a deadline.
+    /// Receives a request body of up to `bytes_max` bytes, and returns it with the call's memory lease.
+    /// `read(n)` must return the next 1 to `n` bytes, or no bytes at the end of the body, and must enforce
+    /// its own deadline.
     ///
     /// # Errors
-    /// RESOURCE_EXHAUSTED if the caller gets no room within five seconds, or the upload is evicted. The errors of `read`.
+    /// RESOURCE_EXHAUSTED if memory does not become available within five seconds, or if the upload is
+    /// evicted. Errors from `read` are passed through.
     pub async fn receive_request(
         &self,
         bytes_max: u64,
@@ -63,11 +69,12 @@ impl<P: Platform> Backend<P> {
         Ok((body, memory))
     }
 
-    /// Runs `wait`, in which a caller that is not admitted may take its time, and can send up to `bytes`. A prompt caller
-    /// needs no room, so others cannot stop it. A slow one uses a pool that admitted calls never need.
+    /// Awaits `wait`, a future that waits for up to `bytes` of input from a caller that has not been
+    /// admitted. A caller that responds within the grace period needs no memory lease, so other callers
+    /// cannot block it. A slower one takes a lease from a separate pool that admitted calls never use.
     ///
     /// # Errors
-    /// RESOURCE_EXHAUSTED if the caller is slow and that pool has no room. `wait` is then dropped.
+    /// RESOURCE_EXHAUSTED if the caller is slow and that pool is exhausted, in which case `wait` is dropped.
     pub async fn wait_for_stranger<T>(
         &self,
         bytes: u64,
@@ -83,7 +90,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Reads the `wanted` bytes, or fewer at the end of the body, and grows `memory` as they arrive.
+    /// Reads the amount specified by `wanted`, or less if the body ends first, and grows the `memory` lease
+    /// as bytes arrive.
     pub(super) async fn receive(
         &self,
         memory: Lease,
@@ -107,8 +115,9 @@ impl<P: Platform> Backend<P> {
         Ok((bytes.into(), memory))
     }
 
-    /// An upload grows only if the room that is left would let it finish. So the one that grew last can always finish, and
-    /// half-received uploads never wait for each other in a circle. This is the banker's algorithm.
+    /// Reads the body into `upload`, growing its lease only if the remaining memory would be enough to
+    /// finish. The upload that grew last can therefore always finish, so partially received uploads cannot
+    /// deadlock. This is the banker's algorithm.
     async fn fill(
         &self,
         upload: &Transfer<Vec<u8>>,
@@ -150,7 +159,7 @@ impl<P: Platform> Backend<P> {
     }
 }
 
-/// Appends `piece`, and doubles the capacity no further than to `bytes_max`.
+/// Appends `piece` to `buffer`, doubling the capacity as needed but not beyond `bytes_max`.
 fn append(buffer: &mut Vec<u8>, piece: &[u8], bytes_max: usize) {
     let length = buffer.len() + piece.len();
     if length > buffer.capacity() {

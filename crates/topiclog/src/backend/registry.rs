@@ -1,4 +1,5 @@
-//! Builds the requests for the Registry object, and answers GetCaller and, from a cache, GetSigner.
+//! Builds requests for the Registry object. Also handles GetCaller locally, and serves GetSigner from a
+//! cache.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -32,7 +33,8 @@ impl<P: Platform> Backend<P> {
         self.call(ObjectName::Registry, path, request, context).await
     }
 
-    /// Retires a device. This process refuses it at once, and others with their next access list.
+    /// Retires a device. This process rejects the device immediately, and other processes do so after their
+    /// next access list refresh.
     pub(super) async fn retire_device(
         &self,
         request: Bytes,
@@ -46,7 +48,8 @@ impl<P: Platform> Backend<P> {
     }
 
     pub(super) async fn get_signer(&self, request: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
-        // A valid request is empty. The Registry judges all others.
+        // A valid request is empty. Anything else bypasses the cache, so that the Registry decides how to
+        // respond.
         let is_plain = request.is_empty();
         let cached = self.callers().borrow().signer.get(self.platform.now_ns());
         let miss = match cached {
@@ -63,7 +66,7 @@ impl<P: Platform> Backend<P> {
     }
 }
 
-/// Answers GetCaller. The Registry is not called.
+/// Handles GetCaller without calling the Registry.
 pub(super) fn get_caller(request: Bytes, caller: &Caller) -> Result<Vec<u8>, Status> {
     let GetCallerRequest {} = GetCallerRequest::decode(request)
         .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))?;
@@ -74,7 +77,8 @@ pub(super) fn get_caller(request: Bytes, caller: &Caller) -> Result<Vec<u8>, Sta
     Ok(response.encode_to_vec())
 }
 
-/// Adds what is known about the caller to a request whose answer depends on it.
+/// Wraps a Registry request with the caller's identity if the response depends on it. Other requests are
+/// returned unchanged.
 fn with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
     match path {
         Register::PATH => register_call(request, caller).encode_to_vec(),
@@ -112,7 +116,8 @@ fn register_call(request: Bytes, caller: &Caller) -> RegisterCall {
     }
 }
 
-/// The key of the registration rate. Never the agent: each new agent would bring a new allowance.
+/// Returns the key under which the caller's registrations are rate-limited. This is the account and never the
+/// agent, because each new agent would get a fresh allowance.
 fn charged(caller: &Caller) -> String {
     caller
         .account()

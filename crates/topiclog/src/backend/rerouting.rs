@@ -1,5 +1,5 @@
-//! Finds the deployment's shard count. A Worker guesses it, and runs an RPC again if an object answers
-//! [moved](crate::moved). Start at `Backend::rerouting`.
+//! Discovers the deployment's shard count. A Worker starts with a guess, and retries an RPC if an object
+//! responds with [moved](crate::moved). Start at `Backend::rerouting`.
 
 use std::{cell::Cell, rc::Rc};
 
@@ -8,13 +8,14 @@ use conclave_grpc_web::Status;
 use super::Backend;
 use crate::{moved, platform::Platform, routing::Routing};
 
-/// How often one RPC may run.
+/// The maximum number of attempts at one RPC when the shard count turns out to be wrong.
 const RUNS_MAX: u32 = 3;
 
 impl<P: Platform> Backend<P> {
-    /// Calls `run` until its objects accept the shard count. An object that answers *moved* has done nothing.
+    /// Calls `run`, and retries it with the corrected shard count if an object responds with *moved* (wrong
+    /// shard count). Retrying is safe because such an object has done nothing.
     ///
-    /// Each run gets its own backend with one fixed count, so that no response mixes two layouts.
+    /// Each attempt gets its own backend with a fixed shard count, so that no response mixes two layouts.
     pub(super) async fn rerouting<T>(
         &self,
         run: impl AsyncFn(&Self) -> Result<T, Status>,
@@ -32,7 +33,7 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// The count that this process has last heard, or else the configured one.
+    /// Returns the shard count most recently reported to this process, falling back to the configured one.
     pub(super) fn shard_count(&self) -> u32 {
         self.isolate
             .shard_count
@@ -52,7 +53,7 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Remembers the count if `status` is the answer *moved*.
+    /// Records the correct shard count if `status` is a *moved* (wrong shard count) error.
     pub(super) fn note_moved(&self, status: &Status) {
         if let Some(count) = moved::count_in(status) {
             self.isolate.shard_count.set(Some(count));

@@ -11,8 +11,9 @@ use crate::{
 };
 
 impl<P: Platform> Backend<P> {
-    /// Does the next part of a reshard to `count` shards, and reports the progress. The operator repeats it until `stage` is "done".
-    /// A repeat names the reshard by its `id`, so that it does not begin again what somebody else has given up.
+    /// Advances a reshard to `count` shards by one step, and reports its progress. The operator repeats the
+    /// command until `stage` is "done". Later calls pass the reshard's `id`, so that they do not restart a
+    /// reshard that someone else has aborted.
     pub(super) async fn reshard(
         &self,
         count: u32,
@@ -58,7 +59,8 @@ impl<P: Platform> Backend<P> {
         Ok(progress.into())
     }
 
-    /// Gives up a reshard that has not switched. `aborted` says whether there was one.
+    /// Aborts a reshard that has not yet switched to the new shard count. The response's `aborted` field
+    /// indicates whether a reshard was in progress.
     pub(super) async fn abort_reshard(&self) -> Result<Body, Status> {
         let reshard = self.layout().await?.reshard()?;
         if let Some(Reshard { plan, .. }) = &reshard {

@@ -1,7 +1,9 @@
-//! Orders the steps of a restore (docs/decisions/0030-backup-and-operator-commands.md). Start at `Backend::begin_restore`.
+//! Coordinates the steps of a restore (docs/decisions/0030-backup-and-operator-commands.md). Start at
+//! `Backend::begin_restore`.
 //!
-//! The deployment takes the backup's shard count. A shard or Sequencer that this count does not need is *surplus*. It stops
-//! with the other objects, and starts empty. Otherwise it would serve old data to a Worker that remembers the old count.
+//! The deployment adopts the backup's shard count. A shard or Sequencer that is not needed at that count is
+//! *surplus*. It is stopped with the other objects and restarted empty, because it would otherwise serve
+//! stale data to a Worker that still uses the old count.
 
 use conclave_grpc_web::Status;
 use conclave_sql::Schema;
@@ -15,8 +17,8 @@ use crate::{
     sequencer, shard,
 };
 
-/// Each kind of object in a backup: its name in the manifest, one such object, and its schema. The Registry's schema is in
-/// another crate, so the transport checks it.
+/// The kinds of object in a backup, each with its name in the manifest, a representative object and its
+/// schema. The Registry's schema is defined in another crate, so the transport checks that one.
 const SCHEMAS: [(&str, ObjectName, Schema); 4] = [
     ("shard", ObjectName::Shard(0), shard::SCHEMA),
     ("sequencer", ObjectName::Sequencer, sequencer::SCHEMA),
@@ -28,7 +30,8 @@ const SCHEMAS: [(&str, ObjectName, Schema); 4] = [
     ("files", ObjectName::Files, files::program::SCHEMA),
 ];
 
-/// The schema versions for a new backup's manifest. `registry` is the answer to [`Step::Keys`].
+/// Returns the schema versions to record in a new backup's manifest. `registry` is the Registry's response to
+/// [`Step::Keys`].
 pub(super) fn schema_versions(registry: &Value) -> Value {
     let mut versions = Value::from_iter(SCHEMAS.map(|(kind, _, schema)| (kind, schema.current())));
     versions["registry"] = registry["schemaVersion"].clone();
@@ -36,7 +39,7 @@ pub(super) fn schema_versions(registry: &Value) -> Value {
 }
 
 impl<P: Platform> Backend<P> {
-    /// Checks that the backup fits this deployment, then stops every object.
+    /// Starts a restore: checks that the backup is compatible with this deployment, then stops every object.
     pub(super) async fn begin_restore(&self, plan: &RestorePlan) -> Result<Body, Status> {
         let mut objects = self
             .routed_by(plan.shards)
@@ -56,10 +59,11 @@ impl<P: Platform> Backend<P> {
             sequence_id: 0,
             shard_count: layout.shard_count.max(plan.shards),
         };
-        // The object that allocates ids stops first: without it, nothing is published and health is NOT_SERVING.
-        // The Sequencer is always asked, because it knows the count even if shard 0 has lost its data.
-        // Shard 0 stores the result before another shard stops, and the object that starts last keeps it until the end.
-        // So if this restore dies, the next one finds every stopped shard.
+        // Stop the object that allocates ids first, because without it nothing can be published and health is
+        // NOT_SERVING. Always include the Sequencer, which knows the shard count even if shard 0 has lost its
+        // data. Shard 0 stores the resulting high-water marks before any other shard stops, and the object
+        // that restarts last keeps them until the end, so if this restore is interrupted, the next one can
+        // find every stopped shard.
         for object in [
             ObjectName::sequencer(layout.shard_count),
             ObjectName::Sequencer,
@@ -76,7 +80,8 @@ impl<P: Platform> Backend<P> {
         Ok(json!({ "restore": restore, "backup": plan.backup, "shards": plan.shards, "hasFiles": plan.has_files }).into())
     }
 
-    /// Checks the restored objects, empties the surplus ones, and starts all.
+    /// Completes a restore: checks the restored objects, empties the surplus ones (those unused at the
+    /// backup's shard count), and restarts them all.
     pub(super) async fn finish_restore(
         &self,
         restore: &str,
@@ -129,18 +134,20 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// The objects that get pages. The first one acts as the Sequencer.
+    /// Returns the objects to restore from the backup's pages, starting with the one that acts as the
+    /// Sequencer.
     fn objects_to_restore(&self, keep_registry: bool, has_files: bool) -> Vec<ObjectName> {
         let mut objects = self.objects();
         objects.retain(|object| *object != ObjectName::Registry || !keep_registry);
-        // The backup decides, not the settings: the operator may turn files on afterwards.
+        // Restore files whenever the backup contains them, regardless of the settings, because the operator
+        // may enable files later.
         objects.retain(|object| *object != ObjectName::Files);
         objects.extend(has_files.then_some(ObjectName::Files));
         objects
     }
 }
 
-/// The stopped objects that a backup of `shard_count` shards has no pages for.
+/// Returns the stopped objects that a backup with `shard_count` shards contains no data for.
 fn surplus(shard_count: u32, stopped_shard_count: u32) -> Vec<ObjectName> {
     let stopped = (0..stopped_shard_count)
         .map(ObjectName::Shard)

@@ -102,8 +102,8 @@ pub(super) fn kind(path: &str) -> Option<RpcKind> {
     entry(path).map(|served| served.kind)
 }
 
-/// The longest request of an RPC whose requests are always short, in bytes. The contract's other RPCs must carry
-/// `max_request_bytes` (API-282).
+/// Returns the maximum request size, in bytes, for an RPC whose requests are always short. Returns `None` for
+/// the contract's other RPCs, which must accept up to `max_request_bytes` (API-282).
 pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
     match find(path)? {
         Route::HealthCheck | Route::HealthList | Route::HealthWatch => Some(64),
@@ -115,7 +115,8 @@ pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
     }
 }
 
-/// Returns UNIMPLEMENTED. The message distinguishes the wrong kind of call from an unknown path.
+/// Returns the UNIMPLEMENTED status for `path`. Its message distinguishes an unknown path from a known RPC
+/// invoked as the wrong kind of call.
 pub(super) fn not_served(path: &str) -> Status {
     if find(path).is_some() {
         return Status::unimplemented(format!("{path} is not called this way"));

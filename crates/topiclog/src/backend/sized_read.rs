@@ -1,7 +1,8 @@
-//! Runs a read whose size is unknown within its caller's memory, and loads no row twice.
+//! Runs a read of unknown size within the caller's memory quota, without loading any row twice.
 //!
-//! All shards are asked at once, each for an equal part of a guessed size. A shard that needs more loads nothing, and
-//! names the size. The read keeps the other answers, acquires that memory, and asks those shards again, one by one.
+//! All shards are queried concurrently, each with an equal share of an estimated size. A shard that needs
+//! more loads nothing and reports the size that it needs. The read keeps the other shards' responses,
+//! acquires the extra memory, and then queries the remaining shards again, one at a time.
 
 use conclave_grpc_web::Status;
 use futures_util::future::try_join_all;
@@ -13,19 +14,20 @@ use crate::{
     status,
 };
 
-/// What a read acquires first, in bytes, if its caller has little else under way.
+/// The memory that a read initially acquires if its caller has little else in flight, in bytes.
 const GENEROUS_READ_BYTES: u64 = 2 << 20;
-/// What a read acquires first otherwise, in bytes.
+/// The memory that a read initially acquires if its caller has little memory to spare, in bytes.
 pub(super) const SMALL_READ_BYTES: u64 = 64 << 10;
-/// A repeated read adds this part of the size that its shard named, for envelopes that are published meanwhile.
+/// The divisor for a retried read's headroom: the size that the shard reported is increased by this fraction,
+/// to allow for envelopes published in the meantime.
 const HEADROOM_PART: u64 = 8;
 
-/// What becomes of the shards' answers.
+/// How the shards' responses are turned into the client's response.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Answers {
-    /// The only answer is the response.
+    /// A single shard's response is forwarded to the client unchanged.
     Forwarded,
-    /// They are copied into one response, so they need their memory twice.
+    /// The shards' responses are copied into one, which doubles the memory needed.
     Merged,
 }
 
@@ -38,8 +40,8 @@ impl Answers {
     }
 }
 
-/// Returns each shard that has refused, with the bytes that it may load next. A shard gets none if those before it have
-/// all `missing` envelopes.
+/// Returns the number of bytes that each shard may load on retry, given the `sizes` that they reported as too
+/// large. A shard is allotted nothing if the shards before it can supply all of the `missing` envelopes.
 fn allot(sizes: &[(u32, Oversize)], mut missing: u64) -> Vec<(u32, u64)> {
     let mut allotted = Vec::new();
     for (shard, size) in sizes {
@@ -51,13 +53,17 @@ fn allot(sizes: &[(u32, Oversize)], mut missing: u64) -> Vec<(u32, u64)> {
 }
 
 impl<P: Platform> Backend<P> {
-    /// Returns one answer of each of `shards`, in any order. `read` gets a shard, the bytes of bodies that it may load,
-    /// and the answers so far. It runs at most three times for a shard. `length` gives an answer's size in bytes.
-    /// `missing` gives the number of envelopes that the response can take after some answers.
+    /// Reads from each of `shards` within the caller's memory quota, and returns one response per shard, in
+    /// no particular order.
+    ///
+    /// - `read` is passed a shard, the number of body bytes that it may load, and the responses so far. It is
+    ///   called at most three times per shard.
+    /// - `length` returns the size of a response in bytes.
+    /// - `missing` returns how many more envelopes are wanted, given the responses so far.
     ///
     /// # Errors
-    /// OUT_OF_RANGE if a shard needs more than the others leave of `max_response_bytes`. RESOURCE_EXHAUSTED if the
-    /// caller gets no room. Any other error of `read`.
+    /// OUT_OF_RANGE if a shard needs more of `max_response_bytes` than the other shards leave,
+    /// RESOURCE_EXHAUSTED if the caller cannot acquire the memory, or any other error from `read`.
     pub(super) async fn read_within_memory<T>(
         &self,
         shards: &[u32],
@@ -82,7 +88,8 @@ impl<P: Platform> Backend<P> {
         for (shard, outcome) in shards.iter().zip(outcomes) {
             match outcome {
                 Ok(answer) => kept.push(answer),
-                // One of several shards may need less next time, because the others have filled a part of the page.
+                // Fail early only for a single shard. With several, a shard may need less on retry because
+                // the others have filled part of the page.
                 Err(Oversize { bytes, .. }) if bytes > max_bytes && shards.len() == 1 => {
                     return Err(too_long(max_bytes));
                 }
@@ -93,7 +100,8 @@ impl<P: Platform> Backend<P> {
         while !refused.is_empty() {
             let mut kept_bytes = kept.iter().map(length).sum::<usize>() as u64;
             let wanted_bytes = kept_bytes + refused.iter().map(|(_, bytes)| bytes).sum::<u64>();
-            // A read that waits holds only what it has loaded, so that waiting reads do not block each other.
+            // Hold only the memory already in use while waiting, so that waiting reads do not block each
+            // other.
             memory.resize(kept_bytes);
             memory = self
                 .wait_for(
@@ -112,7 +120,8 @@ impl<P: Platform> Backend<P> {
                         kept.push(answer);
                     }
                     Err(_) if allowed_bytes >= left_bytes => return Err(too_long(max_bytes)),
-                    // The answer has outgrown its headroom. A publisher must not keep the read repeating.
+                    // The response has outgrown its headroom. Allow the maximum on the next attempt, so that
+                    // a publisher cannot keep the read retrying.
                     Err(_) => refused.push((shard, max_bytes)),
                 }
             }

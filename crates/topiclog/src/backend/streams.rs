@@ -64,7 +64,8 @@ impl<P: Platform> Backend<P> {
         )
     }
 
-    /// Streams the current status and every change. An unknown service gets SERVICE_UNKNOWN, and the stream stays open.
+    /// Handles the health Watch RPC, which streams the current status and then every change. For an unknown
+    /// service, it sends SERVICE_UNKNOWN and keeps the stream open.
     pub(super) fn watch_health(
         &self,
         message: Bytes,
@@ -74,7 +75,7 @@ impl<P: Platform> Backend<P> {
         let router_instance = self.router_instance.borrow().clone();
         let mut slot = self.acquire_watch(context)?;
         let platform = self.platform.clone();
-        // Yields nothing. It keeps the lease for as long as the stream lives.
+        // This stream yields nothing. It only renews the slot's lease for as long as the Watch is open.
         let renewals = stream::once(async move {
             loop {
                 platform.delay(WATCH_INTERVAL_MS).await;

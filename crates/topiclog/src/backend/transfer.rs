@@ -1,5 +1,5 @@
-//! Charges publishes and reads for their size. Otherwise a call that moves megabytes, or reads a thousand topics, would
-//! cost as little as an empty one.
+//! Charges publishes and reads by size. Otherwise a call that transfers megabytes or reads a thousand topics
+//! would cost no more than an empty one.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -11,13 +11,16 @@ use super::{
 };
 use crate::platform::{Passed as _, Platform};
 
-/// About the size of one topic in a read request. Looking it up costs as much as moving a KiB.
+/// The approximate encoded size of one topic in a read request, used to estimate the topic count. Each topic
+/// lookup is charged like 1 KiB of transfer.
 const TOPIC_BYTES: usize = 24;
-/// The most that the topics of one read cost. A much longer request is refused before any topic is looked up.
+/// The maximum charge for the topics of one read. A much longer request is rejected before any topic is
+/// looked up.
 const TOPIC_UNITS_MAX: usize = 2_000;
 
 impl<P: Platform> Backend<P> {
-    /// Runs a unary RPC. Charges its request before, and the response of a read afterwards.
+    /// Runs a unary RPC and, if it is a publish or a read, charges for its size. The request is charged
+    /// beforehand, and a read's response afterwards.
     pub(super) async fn dispatch_charged(
         &self,
         path: &str,

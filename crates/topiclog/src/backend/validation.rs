@@ -1,12 +1,12 @@
-//! Validates new key packages, publish signatures and identity updates: the admission checks that go beyond parsing
-//! (contract section 3.1, API-222, API-230 to 235, API-296 to 298). Start at `Backend::validate`.
+//! Validates new key packages, publish signatures and identity updates: the admission checks that go beyond
+//! parsing (contract section 3.1, API-222, API-230 to 235, API-296 to 298). Start at `Backend::validate`.
 //!
-//! Duplicates are exempt. A key package or a signed envelope is looked up in storage only if it fails validation. A
-//! duplicate identity update is found while reading its inbox's log. Validation follows request order and stops at the
-//! first failure, so the lowest failing index is reported (API-223).
+//! Duplicates are exempt. A key package or a signed envelope is looked up in storage only if it fails
+//! validation. A duplicate identity update is found while reading its inbox's log. Validation follows request
+//! order and stops at the first failure, so the lowest failing index is reported (API-223).
 //!
-//! The result is valid only for the logs as they were read. The publish therefore carries preconditions, claims and
-//! associations, which the shards check and store atomically.
+//! The result is valid only for the logs as they were read. The publish therefore carries preconditions,
+//! claims and associations, which the shards check and store atomically.
 
 use std::collections::HashMap;
 
@@ -40,7 +40,7 @@ pub(super) struct Conditions {
     pub(super) associations: Vec<Association>,
 }
 
-/// Why a publish is not stored.
+/// The reason a publish did not pass validation.
 #[derive(Debug)]
 pub(super) enum Rejection {
     /// An envelope is invalid. Later envelopes were not checked.
@@ -52,7 +52,7 @@ pub(super) enum Rejection {
 /// The first occurrence of an envelope in the request.
 struct Entry<'a> {
     index: usize,
-    /// The position among the distinct envelopes.
+    /// The envelope's position among the request's distinct envelopes.
     position: u32,
     admitted: &'a Admitted,
 }
@@ -115,7 +115,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Runs the checks that need nothing but the envelope and the clock.
+    /// Runs the checks that depend only on the envelope and the current time, and records the first failure
+    /// in `lowest`.
     async fn validate_each_alone(
         &self,
         entries: &[Entry<'_>],
@@ -140,7 +141,8 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Validates updates in request order and records rejections in `lowest`. `Err` means validation could not finish.
+    /// Validates updates in request order and records rejections in `lowest`. `Err` means validation could
+    /// not finish.
     async fn validate_updates(
         &self,
         updates: &[(&Entry<'_>, &IdentityUpdate)],
@@ -174,7 +176,8 @@ impl<P: Platform> Backend<P> {
             };
             match outcome {
                 Ok(validated) => conditions.add(pending, &validated, max_entries),
-                // The block may have just become stale, and a copy may have been stored since the log was read.
+                // The signature's block may have only just become stale. If a copy of the update has been
+                // stored since the log was read, treat this one as a duplicate.
                 Err(IdentityFailure::Refused(Refusal::BlockNotFresh))
                     if self.find(&[pending.entry.admitted], context).await? == [true] => {}
                 Err(IdentityFailure::Refused(refusal)) => {
@@ -190,8 +193,8 @@ impl<P: Platform> Backend<P> {
         }
     }
 
-    /// Reads the updates' logs and runs the checks that need neither state nor a chain. Returns the new updates that
-    /// pass, and the error for the first damaged log.
+    /// Reads the updates' logs and runs the checks that need neither state nor a chain. Returns the new
+    /// updates that pass, and the error for the first damaged log.
     async fn begin_updates<'a>(
         &self,
         updates: &[(&'a Entry<'a>, &IdentityUpdate)],
@@ -264,7 +267,8 @@ impl<P: Platform> Backend<P> {
         questions.into_iter().cloned().zip(verdicts).collect()
     }
 
-    /// Looks up the owner of the handle each update claims. An update without a claim gets `Nobody`.
+    /// Looks up which inbox owns the handle that each update claims. Returns `Nobody` for an update that
+    /// claims no handle.
     async fn ask_owners(
         &self,
         pending: &[PendingUpdate<'_>],
@@ -324,14 +328,15 @@ impl Conditions {
     }
 }
 
-/// The failure with the lowest index found so far.
+/// The validation failure with the lowest envelope index found so far.
 #[derive(Debug, Default)]
 struct LowestFailure {
     failure: Option<PublishFailure>,
 }
 
 impl LowestFailure {
-    /// Whether `index` is below every known failure, so that its envelope still needs checking.
+    /// Returns whether `index` is below that of every known failure, in which case its envelope still needs
+    /// checking.
     fn may_be(&self, index: usize) -> bool {
         let lowest = self.failure.as_ref().and_then(PublishFailure::index);
         lowest.is_none_or(|lowest| index < lowest)
@@ -354,13 +359,13 @@ fn validate_alone(unchecked: &Unchecked, now_seconds: u64) -> Result<(), (Reason
         Unchecked::Signature(signature) => signature
             .verify()
             .map_err(|error| (Reason::InvalidSignature, error.to_string())),
-        // `validate_updates` validates it against its log.
+        // Identity updates are validated against their logs in `validate_updates`.
         Unchecked::IdentityUpdate(_) => Ok(()),
     }
 }
 
 fn validate_key_package(bytes: &[u8], now_seconds: u64) -> Result<(), (Reason, String)> {
-    // It parsed when the request was admitted.
+    // Parsing should not fail here, because the key package already parsed when the request was admitted.
     let parsed =
         ParsedKeyPackage::parse(bytes).map_err(|error| (Reason::MalformedPayload, error.to_string()))?;
     match parsed.validate(now_seconds) {
@@ -369,12 +374,12 @@ fn validate_key_package(bytes: &[u8], now_seconds: u64) -> Result<(), (Reason, S
     }
 }
 
-/// The 32 bytes of the inbox id of an identity topic.
+/// Returns the 32-byte inbox id of an identity topic.
 fn inbox_of(topic: &Topic) -> [u8; 32] {
     topic.identifier().try_into().unwrap_or_default()
 }
 
-/// Returns the status for a failure that does not show whether the update is valid.
+/// Returns the status for a failure that leaves the validity of an identity update undetermined.
 fn undecided_status(failure: &IdentityFailure) -> Status {
     let message = format!("{failure}; nothing was stored");
     match failure {

@@ -1,5 +1,5 @@
-//! VerifySmartContractWalletSignatures: checks wallet signatures on their chains (contract section 6, API-271,
-//! API-231).
+//! VerifySmartContractWalletSignatures: checks wallet signatures on their chains (contract section 6,
+//! API-271, API-231).
 
 use bytes::Bytes;
 use conclave_envelope::request::decode_verification;
@@ -37,7 +37,8 @@ impl<P: Platform> Backend<P> {
         let questions = read(request);
         let cost = match &questions {
             Ok(questions) if received > 0 => self.isolate.chains().cost(questions),
-            // An empty or malformed request pays for what was received (RATE-010).
+            // An empty or malformed request is charged for the signatures received, and for at least one
+            // (RATE-010).
             _ => ChainCost {
                 signatures: received.max(1),
                 headers: 0,

@@ -1,5 +1,5 @@
-//! Caches the Registry's keys, the suspended callers and the devices that were just retired.
-//! While the Registry is down, the last list stays in use.
+//! Caches the Registry's access list: its keys, the suspended callers and recently retired devices. While the
+//! Registry is down, the last list stays in use.
 
 use std::collections::BTreeSet;
 
@@ -9,17 +9,18 @@ use conclave_proto::conclave::internal::v1::AccessList;
 
 #[derive(Debug, Default)]
 pub(crate) struct AccessCache {
-    /// Empty until the Registry has answered.
+    /// The Registry's public signing keys. Empty until the Registry has responded.
     pub(crate) signers: Vec<PublicKey>,
-    /// Whether a read has ended, even by failing.
+    /// Whether any fetch of the access list has completed, successfully or not.
     pub(crate) has_tried: bool,
     suspended: BTreeSet<String>,
     retired: BTreeSet<[u8; 16]>,
     read_at_ns: u64,
-    /// Reads are numbered, so that a late answer cannot replace a newer list.
+    /// The number of the most recently started fetch. Fetches are numbered so that a late response cannot
+    /// overwrite a newer list.
     last_begun: u64,
     last_stored: u64,
-    /// The latest read at which the Registry said that the deployment has lost its data.
+    /// The number of the latest fetch in which the Registry reported that the deployment has lost its data.
     last_lost: u64,
 }
 
@@ -28,24 +29,27 @@ impl AccessCache {
         !self.suspended.is_empty() && caller.names().any(|name| self.suspended.contains(name.as_str()))
     }
 
-    /// Whether `agent` was retired in the last minutes. `Backend::admit` asks the Registry about earlier retirements.
+    /// Returns whether `agent` was retired within the last few minutes. `Backend::admit` queries the Registry
+    /// for earlier retirements.
     pub(crate) fn was_just_retired(&self, agent: AgentId) -> bool {
         self.retired.contains(agent.as_bytes())
     }
 
-    /// Whether the deployment has lost its data, and no list has arrived since.
+    /// Returns whether the Registry has reported that the deployment lost its data, and has not returned an
+    /// access list since.
     pub(crate) const fn is_data_lost(&self) -> bool {
         self.last_lost > self.last_stored
     }
 
-    /// Records that the read `number` has found the data lost.
+    /// Records that fetch `number` reported that the deployment has lost its data.
     pub(crate) fn found_data_lost(&mut self, number: u64) {
         self.last_lost = self.last_lost.max(number);
     }
 
-    /// Returns the number of a new read, unless one began in the last `interval_ms`.
+    /// Starts a fetch of the access list and returns its number, or returns `None` if a fetch started within
+    /// the last `interval_ms`.
     pub(crate) fn begin_read(&mut self, interval_ms: u64, now_ns: u64) -> Option<u64> {
-        // The clock may have been set back.
+        // Use the absolute difference, because the clock may have been set back.
         if now_ns.abs_diff(self.read_at_ns) < interval_ms * 1_000_000 {
             return None;
         }
@@ -54,7 +58,8 @@ impl AccessCache {
         Some(self.last_begun)
     }
 
-    /// Stores the result of a read. `None` means that it failed.
+    /// Stores the result of fetch `number`, unless a newer list is already cached. `list` is `None` if the
+    /// fetch failed.
     pub(crate) fn end_read(&mut self, number: u64, list: Option<AccessList>) {
         self.has_tried = true;
         if let Some(list) = list.filter(|_| number > self.last_stored) {

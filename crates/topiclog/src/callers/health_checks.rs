@@ -1,7 +1,8 @@
-//! A fixed-window counter that limits how often health checks call the Sequencer and the Registry. The checks are free
-//! for everybody.
+//! A fixed-window counter that limits how often health checks call the Sequencer and the Registry. It is
+//! needed because health checks are free for everyone.
 
-/// More checks than this in one second get the latest result.
+/// The maximum number of health checks per second that call the objects. Further checks receive the cached
+/// result.
 const CALLS_PER_SECOND_MAX: u32 = 20;
 
 #[derive(Debug, Default)]
@@ -13,7 +14,7 @@ pub(crate) struct HealthChecks {
 }
 
 impl HealthChecks {
-    /// Counts a check, and returns whether it may call the objects.
+    /// Counts a health check, and returns whether it may call the objects instead of using the cached result.
     pub(crate) fn may_call(&mut self, now_ns: u64) -> bool {
         let second = now_ns / 1_000_000_000;
         self.calls = if second == self.second {

@@ -9,7 +9,8 @@ use conclave_limits::{Caller, CallerId, Category, Flow, device_retired, rate_lim
 
 use super::Callers;
 
-/// One caller's view of the limits. The default charges nobody and has no agent.
+/// A handle for charging one caller against the rate limits and checking its access. The default value
+/// charges no one and has no agent.
 #[derive(Default)]
 pub(crate) struct Meter {
     agent: Option<AgentId>,
@@ -41,12 +42,13 @@ impl Meter {
         }
     }
 
-    /// Whether anybody is charged.
+    /// Returns whether this meter has a caller to charge.
     pub(crate) fn has_payer(&self) -> bool {
         self.payer.is_some()
     }
 
-    /// Charges `cost` units, or returns the milliseconds until there is room for them.
+    /// Charges `cost` units. If that would exceed the rate limit, fails with the number of milliseconds to
+    /// wait.
     pub(crate) fn try_spend(&self, category: Category, cost: usize) -> Result<(), u64> {
         self.payer.as_ref().filter(|_| cost > 0).map_or(Ok(()), |payer| {
             let limiter = &mut payer.callers.borrow_mut().limiter;
@@ -54,13 +56,15 @@ impl Meter {
         })
     }
 
-    /// Charges `cost` units, or returns the status for the caller.
+    /// Charges `cost` units. If that would exceed the rate limit, fails with the status to send to the
+    /// caller.
     pub(crate) fn spend(&self, category: Category, cost: usize) -> Result<(), Status> {
         self.try_spend(category, cost)
             .map_err(|delay_ms| rate_limited(category.name(), delay_ms))
     }
 
-    /// Like [`Meter::spend`], where a retry costs more than this step. The status has the delay for `retry_cost`.
+    /// Charges `cost` units like [`Meter::spend`], for a step that costs more to retry. On failure, the
+    /// status carries a retry delay long enough to cover `retry_cost` units.
     pub(crate) fn spend_part(
         &self,
         category: Category,
@@ -72,7 +76,8 @@ impl Meter {
         })
     }
 
-    /// Charges for `kib` that have moved already. If there was no room for them, the next spend in `flow` waits.
+    /// Charges for `kib` KiB that have already been transferred. If that exceeds the rate limit, the next
+    /// charge to `flow` has to wait.
     pub(crate) fn overdraw(&self, flow: Flow, kib: usize) {
         if let Some(payer) = &self.payer {
             let limiter = &mut payer.callers.borrow_mut().limiter;
@@ -85,7 +90,7 @@ impl Meter {
         }
     }
 
-    /// Gives back `cost` units that were paid in advance and not used.
+    /// Refunds `cost` units that were charged in advance but not used.
     pub(crate) fn refund(&self, category: Category, cost: usize) {
         if let Some(payer) = self.payer.as_ref().filter(|_| cost > 0) {
             let limiter = &mut payer.callers.borrow_mut().limiter;
@@ -93,7 +98,8 @@ impl Meter {
         }
     }
 
-    /// The milliseconds until there is room for `cost` units. Charges nothing.
+    /// Returns the number of milliseconds until the rate limit allows `cost` units, without charging
+    /// anything.
     pub(crate) fn delay_ms(&self, category: Category, cost: usize) -> u64 {
         self.payer.as_ref().map_or(0, |payer| {
             let limiter = &mut payer.callers.borrow_mut().limiter;
@@ -101,7 +107,8 @@ impl Meter {
         })
     }
 
-    /// Fails if the operator has suspended the caller's account, agent or address, or if its device was just retired.
+    /// Fails if the operator has suspended the caller's account, agent or address, or if the caller's device
+    /// was recently retired.
     pub(crate) fn check_not_suspended(&self) -> Result<(), Status> {
         let Some(payer) = &self.payer else { return Ok(()) };
         let access = &payer.callers.borrow().access;
@@ -121,7 +128,7 @@ impl Meter {
         Ok(())
     }
 
-    /// Fails if `topics` has the invitation topic of another agent.
+    /// Checks that the caller may read `topics`. Fails if they include another agent's invitation topic.
     pub(crate) fn check_may_read<'a>(
         &self,
         topics: impl IntoIterator<Item = &'a Topic>,

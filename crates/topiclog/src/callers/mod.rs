@@ -1,10 +1,10 @@
-//! What one process remembers about callers. `Backend::admit` uses it for each request.
+//! Per-process state about callers, which `Backend::admit` consults for each request.
 //!
 //! - `meter`: charges one caller, and checks which topics it may read;
 //! - `proofs`: caches verified agent proofs;
-//! - `health_checks`: keeps a flood of health checks away from the objects;
+//! - `health_checks`: shields the objects from a flood of health checks;
 //! - `access`: caches the Registry's keys and the suspended callers;
-//! - `signer`: caches the answer to GetSigner.
+//! - `signer`: caches the response to GetSigner.
 
 mod access;
 mod health_checks;
@@ -17,7 +17,7 @@ use conclave_limits::Limiter;
 use crate::Configuration;
 pub(crate) use meter::Meter;
 
-/// The state that all requests of a process share.
+/// The rate limiter and the caches that all requests in a process share.
 #[derive(Debug)]
 pub(crate) struct Callers {
     pub(crate) limiter: Limiter,

@@ -1,4 +1,4 @@
-//! Caches verified agent proofs, so that a call costs one hash in place of two signatures.
+//! Caches verified agent proofs, so that a call costs one hash instead of two signature verifications.
 
 use conclave_crypto::agent_proof::ProvenAgent;
 use lru::LruCache;
@@ -6,26 +6,28 @@ use sha2::{Digest as _, Sha256};
 
 const PROOFS_MAX: usize = 4_096;
 
-/// The latest proof of each agent. An agent that signs many proofs therefore pushes nobody else out.
+/// An LRU cache of verified proofs. It keeps only each agent's latest proof, so an agent that signs many
+/// proofs cannot evict other agents' entries.
 #[derive(Debug)]
 pub(crate) struct ProofCache(LruCache<[u8; 32], ProvenAgent>);
 
 impl Default for ProofCache {
     fn default() -> Self {
-        // A bounded cache would allocate all its room at once. `insert` keeps the bound.
+        // A bounded `LruCache` would allocate its full capacity up front, so `insert` enforces the bound
+        // instead.
         Self(LruCache::unbounded())
     }
 }
 
 impl ProofCache {
-    /// The agent of a proof that was verified before and has not expired.
+    /// Returns the agent for `proof` if the proof has already been verified and has not expired.
     pub(crate) fn get(&mut self, proof: &str, now_seconds: u64) -> Option<ProvenAgent> {
         let proven = self.0.get(&hash(proof))?;
         (now_seconds <= proven.accepted_until_seconds).then_some(*proven)
     }
 
     pub(crate) fn insert(&mut self, proof: &str, proven: ProvenAgent) {
-        // This search costs far less than the verification before it.
+        // This linear search costs far less than the signature verification that precedes it.
         if let Some((&earlier, _)) = self.0.iter().find(|(_, other)| other.agent == proven.agent) {
             self.0.pop(&earlier);
         } else if self.0.len() == PROOFS_MAX {

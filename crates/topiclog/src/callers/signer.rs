@@ -1,19 +1,21 @@
-//! Caches the Registry's answer to GetSigner, which every active endpoint asks for every five minutes.
+//! Caches the Registry's response to GetSigner, which every active endpoint requests every five minutes.
 
 use bytes::Bytes;
 
-/// How long an answer is served. It must stay far below the ten minutes between a new key's publication and its first use.
+/// How long a GetSigner response is cached. It must stay well below the ten minutes between a new key's
+/// publication and its first use.
 const LIFETIME_NS: u64 = 10_000_000_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct SignerCache {
-    /// The response, and when its call began.
+    /// The cached response, and the time at which the call that fetched it started.
     kept: Option<(Bytes, u64)>,
-    /// How often the cache was cleared.
+    /// The number of times the cache has been cleared, used to discard responses that were in flight at the
+    /// time.
     generation: u64,
 }
 
-/// A call to the Registry that has begun.
+/// A cache miss, which records when the resulting call to the Registry started.
 #[derive(Debug)]
 pub(crate) struct Miss {
     began_ns: u64,
@@ -23,7 +25,7 @@ pub(crate) struct Miss {
 impl SignerCache {
     pub(crate) fn get(&self, now_ns: u64) -> Result<Bytes, Miss> {
         match &self.kept {
-            // The clock may have been set back.
+            // Check the lower bound too, because the clock may have been set back.
             Some((response, began_ns)) if (*began_ns..began_ns + LIFETIME_NS).contains(&now_ns) => {
                 Ok(response.clone())
             }
@@ -34,14 +36,15 @@ impl SignerCache {
         }
     }
 
-    /// Keeps the response to `miss`, unless the keys may have changed since its call began.
+    /// Caches the `response` fetched after `miss`, unless the cache has been cleared since then, in which
+    /// case the keys may have changed.
     pub(crate) fn keep(&mut self, miss: &Miss, response: Bytes) {
         if miss.generation == self.generation {
             self.kept = Some((response, miss.began_ns));
         }
     }
 
-    /// Call this after a rotation or a restore.
+    /// Invalidates the cache. Call this after a key rotation or a restore.
     pub(crate) fn clear(&mut self) {
         self.kept = None;
         self.generation += 1;

@@ -1,6 +1,6 @@
-//! The request and the response of an operator's command: one line of JSON, followed by raw bytes.
+//! The format of an operator command's request and response: one line of JSON, followed by raw bytes.
 //!
-//! The command line, the Worker and the objects all use this form. Only the pages of a backup use the raw bytes.
+//! The command line, the Worker and the objects all use this format. Only backup pages use the raw bytes.
 
 use std::{fmt::Display, ops::RangeInclusive, str::FromStr};
 
@@ -8,13 +8,14 @@ use bytes::Bytes;
 use conclave_grpc_web::Status;
 use serde_json::{Value, json};
 
-/// The largest request, in bytes. A page of a backup with the largest possible row fits.
+/// The maximum size of an operator request, in bytes. It is enough for a backup page that contains the
+/// largest possible row.
 pub const REQUEST_BYTES_MAX: usize = 4 << 20;
 
-/// A request or a response.
+/// The request or response of an operator command: one line of JSON, followed by raw bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Body {
-    /// A JSON object, or null.
+    /// The JSON from the first line: an object, or null.
     pub fields: Value,
     /// The bytes after the first line.
     pub data: Bytes,
@@ -29,7 +30,7 @@ impl From<Value> for Body {
     }
 }
 
-/// The response of a command that failed.
+/// Builds the response for a failed command.
 impl From<Status> for Body {
     fn from(failure: Status) -> Self {
         json!({ "error": failure.message }).into()
@@ -37,7 +38,7 @@ impl From<Status> for Body {
 }
 
 impl Body {
-    /// Parses a body. An empty one has no fields.
+    /// Parses a body. Empty input yields a body with no fields.
     ///
     /// # Errors
     /// INVALID_ARGUMENT if the first line is not JSON.
@@ -52,16 +53,16 @@ impl Body {
         Ok(Self { fields, data })
     }
 
-    /// The inverse of [`Body::decode`].
+    /// Serialises the body. This is the inverse of [`Body::decode`].
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         [self.fields.to_string().as_bytes(), b"\n", &self.data].concat()
     }
 
-    /// The text in the field `name`.
+    /// Returns the string in the field `name`.
     ///
     /// # Errors
-    /// INVALID_ARGUMENT if the field is missing or is not text.
+    /// INVALID_ARGUMENT if the field is missing or is not a string.
     pub(super) fn text(&self, name: &str) -> Result<String, Status> {
         self.fields[name]
             .as_str()
@@ -69,10 +70,10 @@ impl Body {
             .ok_or_else(|| invalid(name, &"text is required"))
     }
 
-    /// The text in the field `name`, or `None` if the field is missing or null.
+    /// Returns the string in the field `name`, or `None` if the field is missing or null.
     ///
     /// # Errors
-    /// INVALID_ARGUMENT if the field has another type.
+    /// INVALID_ARGUMENT if the field has any other type.
     pub(super) fn optional_text(&self, name: &str) -> Result<Option<String>, Status> {
         (!self.fields[name].is_null())
             .then(|| self.text(name))
@@ -87,7 +88,7 @@ impl Body {
         self.text(name)?.parse().map_err(|error| invalid(name, &error))
     }
 
-    /// The bytes in the field `name`, which is written in hexadecimal.
+    /// Decodes the hexadecimal string in the field `name`.
     ///
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or is not hexadecimal.
@@ -95,7 +96,7 @@ impl Body {
         hex::decode(self.text(name)?).map_err(|_| invalid(name, &"pairs of hexadecimal digits are required"))
     }
 
-    /// The whole number in the field `name`.
+    /// Returns the integer in the field `name`.
     ///
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or outside `range`.
@@ -116,7 +117,7 @@ impl Body {
     }
 }
 
-/// The status for a bad value in the field `name`.
+/// Returns the INVALID_ARGUMENT status for an invalid value in the field `name`.
 #[must_use]
 pub(crate) fn invalid(name: &str, reason: &dyn Display) -> Status {
     Status::invalid_argument(format!("invalid {name}: {reason}"))

@@ -1,6 +1,6 @@
 //! The operator's commands, and the steps into which the Worker splits some of them. Start at [`Command`].
 //!
-//! A command travels as a name and a [`Body`]. `wire` has the names, and no other file needs them.
+//! A command is sent as a name and a [`Body`]. The names appear only in `wire`.
 
 mod body;
 mod wire;
@@ -24,164 +24,172 @@ pub(crate) use body::invalid;
 pub use body::{Body, REQUEST_BYTES_MAX};
 pub(crate) use wire::no_such_object;
 
-/// A command with its arguments. Every command except [`Command::RotateKey`] is safe to retry.
+/// An operator command with its arguments. Every command except [`Command::RotateKey`] is safe to retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// Reports the state and size of every object.
     Status,
 
-    /// Measures the next envelopes of a shard, and lists the largest topics among them.
+    /// Scans the next batch of a shard's envelopes, and lists the largest topics in that batch.
     LargestTopics {
-        /// The shard.
+        /// The shard to scan.
         object: ObjectName,
-        /// The most topics to list, 1 to 1,000.
+        /// The maximum number of topics to list, from 1 to 1,000.
         limit: u32,
-        /// From the previous response. All zero at first.
+        /// The cursor from the previous response, or all zeros for the first call.
         cursor: [u64; 4],
     },
-    /// Lists the callers that have published the most bytes to a shard, or uploaded the most.
+    /// Lists the callers that have published the most bytes to a shard, or uploaded the most file data.
     LargestCallers {
-        /// The shard, or the object of the files.
+        /// The shard to report on, or the files object.
         object: ObjectName,
     },
-    /// Deletes the oldest envelopes of a topic.
+    /// Deletes the next batch of a topic's envelopes, oldest first.
     DeleteTopic {
-        /// Any topic except an identity log.
+        /// The topic to delete. It must not be an identity log.
         topic: Topic,
-        /// From the previous response. `None` at first.
+        /// The cursor from the previous response, or `None` for the first call.
         cursor: Option<u64>,
     },
 
     /// Stops serving a file, and schedules the deletion of its bytes.
     DeleteFile(Digest),
 
-    /// Refuses the agent with this name.
+    /// Suspends the agent with this name.
     SuspendName(AgentName),
-    /// Ends the suspension of a name.
+    /// Lifts the suspension of an agent name.
     ResumeName(AgentName),
-    /// Refuses this caller.
+    /// Suspends this caller, so that its requests are rejected.
     SuspendCaller(CallerId),
-    /// Ends the suspension of a caller.
+    /// Lifts the suspension of a caller.
     ResumeCaller(CallerId),
     /// Lists the suspended names and callers.
     Suspended,
     /// Lists the devices of a user.
     Devices(UserId),
-    /// Retires the device with this name, for ever.
+    /// Permanently retires the device with this name.
     RetireDevice(AgentName),
     /// Retires all devices of a user, and lists one page of their names.
     RetireUser {
-        /// Whose devices.
+        /// The user whose devices to retire.
         user: UserId,
-        /// From the previous response. `None` at first.
+        /// The device name to continue after, from the previous response, or `None` for the first call.
         after: Option<AgentName>,
     },
-    /// Removes a user's id from every object. All devices of the user must be retired.
+    /// Removes a user's id from every object. All of the user's devices must already be retired.
     EraseUser {
-        /// Whose id.
+        /// The user to erase.
         user: UserId,
-        /// How many devices [`Command::RetireUser`] has listed. The Registry refuses if there are more by now.
+        /// The number of devices that [`Command::RetireUser`] listed. The Registry rejects the command if the
+        /// user now has more.
         listed: u32,
     },
-    /// Issues a token that registers one name.
+    /// Issues a token that authorises the registration of one agent name.
     NameToken {
-        /// The name.
+        /// The agent name that the token can register.
         name: AgentName,
-        /// How long the token is valid, at least 1.
+        /// How long the token is valid, in seconds. At least 1.
         seconds: u32,
     },
-    /// Gives the Registry a new signing key.
+    /// Rotates the Registry's signing key.
     RotateKey {
-        /// Whether the key signs at once, without the usual notice.
+        /// Whether to start signing with the new key immediately, instead of publishing it in advance as
+        /// usual.
         now: bool,
     },
 
-    /// Makes every object take a snapshot of the same moment.
+    /// Starts a backup by having every object take a snapshot at the same point in time.
     BackupBegin,
     /// Reads one page of an object's snapshot.
     BackupPage {
-        /// Whose snapshot.
+        /// The object whose snapshot to read.
         object: ObjectName,
         /// The id of the backup.
         backup: String,
-        /// From the previous response. Empty at first.
+        /// The cursor from the previous response, or empty for the first call.
         cursor: Vec<u8>,
     },
-    /// Discards the snapshots.
+    /// Ends a backup and discards its snapshots.
     BackupEnd {
-        /// The id of the backup. `None` ends any backup.
+        /// The id of the backup to end, or `None` to end whichever backup is in progress.
         backup: Option<String>,
     },
-    /// Checks that a backup fits the deployment, then stops every object.
+    /// Starts a restore: checks that the backup is compatible with the deployment, then stops every object.
     RestoreBegin(RestorePlan),
-    /// Gives an object a part of its next page. [`Command::RestorePage`] then writes the page.
+    /// Sends an object one piece of its next backup page. Once all pieces have been sent,
+    /// [`Command::RestorePage`] writes the page.
     RestorePiece {
-        /// Whose page.
+        /// The object that the page belongs to.
         object: ObjectName,
         /// The id of the restore.
         restore: String,
-        /// How many bytes of the page come before this piece.
+        /// The byte offset of this piece within the page.
         offset: u32,
-        /// The bytes.
+        /// The contents of the piece.
         piece: Bytes,
     },
-    /// Writes the next page of an object.
+    /// Writes the next backup page to an object that is being restored.
     RestorePage {
-        /// Whose page.
+        /// The object that the page belongs to.
         object: ObjectName,
         /// The id of the restore.
         restore: String,
         /// The page's checksum, in hexadecimal.
         sha256: String,
-        /// An encoded `BackupPage`, or nothing if it was sent in pieces.
+        /// An encoded `BackupPage`, or empty if the page was sent in pieces.
         page: Bytes,
     },
-    /// Checks every object, then starts them.
+    /// Completes a restore: checks every object, then restarts them all.
     RestoreFinish {
         /// The id of the restore.
         restore: String,
-        /// As in [`RestorePlan`].
+        /// Whether to keep the deployment's current Registry instead of restoring it, as in [`RestorePlan`].
         keep_registry: bool,
-        /// As in [`RestorePlan`].
+        /// Whether the backup includes files, as in [`RestorePlan`].
         has_files: bool,
     },
 
-    /// Does the next part of a reshard. The operator repeats it until the response says that it is done.
+    /// Advances a reshard by one step. The operator repeats the command until the response reports that the
+    /// reshard is done.
     Reshard {
-        /// The new count.
+        /// The new shard count.
         shards: u32,
-        /// From the previous response. `None` at first, which may begin a reshard.
+        /// The reshard's id from the previous response, or `None` for the first call, which may start a new
+        /// reshard.
         id: Option<String>,
-        /// Whether to pause publishes for as long as it takes, if the copy cannot catch up with them.
+        /// Whether to pause publishing for as long as necessary if the copy cannot catch up with incoming
+        /// publishes.
         accepts_pause: bool,
     },
-    /// Gives up a reshard that has not switched to the new count.
+    /// Aborts a reshard that has not yet switched to the new shard count.
     AbortReshard,
 
-    /// Sent by the Worker to an object. The operator cannot send it.
+    /// An internal step that the Worker sends to an object. The operator cannot send it.
     Step(Step),
 }
 
-/// One object's part in a command that involves several. [`crate::host`] explains the order of the steps.
+/// One object's part in a command that involves several objects. [`crate::host`] explains the order of the
+/// steps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Reports the object's state and size.
     Inspect,
-    /// Reports the Registry's first key, its configured one, and the versions of its data.
+    /// Reports the Registry's first key, its configured key, and its schema and wire versions.
     Keys,
-    /// Takes a snapshot and pauses.
+    /// Takes a snapshot for a backup and pauses the object.
     BackupPause {
         /// The id of the backup.
         backup: String,
-        /// The shard count, which sets how long the pause may last.
+        /// The shard count, which determines how long the pause may last.
         shards: u32,
     },
-    /// Ends the pause.
+    /// Resumes an object that was paused for a backup.
     BackupResume {
         /// The id of the backup.
         backup: String,
     },
-    /// Stops the object's program, and answers with the [`HighWater`] that the object has stored.
+    /// Stops the object from serving, for a restore, and responds with the [`HighWater`] marks that it has
+    /// stored.
     RestoreStop {
         /// The id of the restore, which is also the new Router instance.
         restore: String,
@@ -189,34 +197,37 @@ pub enum Step {
         backup: String,
         /// The shard count of the backup.
         shards: u32,
-        /// What the objects that stopped earlier have answered.
+        /// The high-water marks reported by the objects that have already stopped.
         high_water: HighWater,
     },
-    /// Checks that all pages have arrived and that the program opens. Empties an object that the backup's shard count does not use.
+    /// Checks that the object has received all of its backup pages and can open the restored data. Empties an
+    /// object that is not needed at the backup's shard count.
     RestoreCheck {
         /// The id of the restore.
         restore: String,
     },
-    /// Lets the program serve again.
+    /// Restarts the object after a restore, so that it serves requests again.
     RestoreStart {
         /// The id of the restore.
         restore: String,
-        /// The names of the objects that this one starts before itself, even if the command dies.
+        /// The names of the objects that the receiving object must start before itself, even if the
+        /// operator's command is interrupted.
         others: Vec<String>,
     },
 }
 
-/// The high-water marks of a deployment that is being restored. They outlive its data, and any restore that does not finish.
+/// The high-water marks of a deployment that is being restored. They survive both the replacement of its data
+/// and any unfinished restore.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HighWater {
-    /// No higher sequence id was in use.
+    /// An upper bound on the sequence ids that were in use.
     pub sequence_id: u64,
-    /// No more shards than this have data, or are stopped.
+    /// An upper bound on the number of shards that hold data or are stopped.
     pub shard_count: u32,
 }
 
 impl HighWater {
-    /// The higher value of each mark.
+    /// Combines two sets of marks by taking the maximum of each.
     pub(crate) fn merge(self, other: Self) -> Self {
         Self {
             sequence_id: self.sequence_id.max(other.sequence_id),
@@ -225,35 +236,37 @@ impl HighWater {
     }
 }
 
-/// The facts of a backup's manifest that decide whether it can be restored, and the operator's choice.
+/// The parameters of a restore: the manifest fields that determine whether the backup can be restored, and
+/// the operator's choice of whether to keep the Registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestorePlan {
     /// The id of the backup.
     pub backup: String,
-    /// The identifier of its deployment.
+    /// The identifier of the deployment that was backed up.
     pub identifier: String,
-    /// Its shard count.
+    /// The shard count of the backup.
     pub shards: u32,
     /// The schema version of each kind of object, such as `shard` or `registry`.
     pub schema_versions: BTreeMap<String, u64>,
-    /// The wire version of its Registry's cards.
+    /// The wire version of the agent cards in the backup's Registry.
     pub wire_version: Option<String>,
-    /// The thumbprint URI of its Registry's first key.
+    /// The thumbprint URI of the first signing key of the backup's Registry.
     pub first_key: Option<String>,
-    /// The thumbprint URI of the key whose seed must be configured, if there is one.
+    /// The thumbprint URI of the Registry key whose seed must be present in the configuration, if there is
+    /// one.
     pub configured_key: Option<String>,
-    /// Whether the deployment keeps its own Registry.
+    /// Whether to keep the deployment's current Registry instead of restoring it from the backup.
     pub keep_registry: bool,
-    /// Whether the backup has the files. Otherwise the deployment keeps its own.
+    /// Whether the backup includes files. If not, the deployment keeps its current files.
     pub has_files: bool,
 }
 
 impl RestorePlan {
-    /// Checks that `schema` can open the backup's objects of one `kind`. Finding that out from the pages would be too late,
-    /// because the first page deletes the present data.
+    /// Checks that `schema` supports the version of the backup's objects of the given `kind`. This must
+    /// happen up front, because restoring the first page deletes the current data.
     ///
     /// # Errors
-    /// FAILED_PRECONDITION if their version is too old, too new or unknown.
+    /// FAILED_PRECONDITION if that version is too old, too new or missing from the manifest.
     pub fn check_schema(&self, kind: &str, schema: &Schema) -> Result<(), Status> {
         let reason = match self.schema_versions.get(kind).copied() {
             None => format!(
@@ -273,7 +286,8 @@ impl RestorePlan {
 }
 
 impl Command {
-    /// Whether the command line repeats this call, for example once for each page of a backup.
+    /// Returns whether this call is one of a series that the command line issues, for example one per page of
+    /// a backup.
     #[must_use]
     pub const fn is_one_of_many(&self) -> bool {
         matches!(
@@ -290,7 +304,8 @@ impl Command {
     }
 }
 
-/// Calls a method of `object` that answers with a [`Body`]. An error names the object.
+/// Calls a method of `object` that responds with a [`Body`]. Error messages are prefixed with the object's
+/// name.
 pub(crate) async fn call(
     platform: &impl Platform,
     object: ObjectName,

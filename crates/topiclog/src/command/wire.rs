@@ -1,4 +1,5 @@
-//! The name and the fields of each command, as the command line and the Worker send them.
+//! The wire format of the operator's commands: the name and fields of each, as sent by the command line and
+//! the Worker.
 
 use bytes::Bytes;
 use conclave_envelope::Topic;
@@ -8,10 +9,10 @@ use serde_json::{Value, json};
 use super::{Body, Command, HighWater, RestorePlan, Step, invalid};
 use crate::{files::Digest, platform::ObjectName, routing::SHARD_COUNT_MAX};
 
-/// An object's method for a command is this prefix and the command's name.
+/// The prefix that turns a command's name into the name of the object method that handles it.
 const METHOD_PREFIX: &str = "operator/";
 
-/// The most topics that one call lists.
+/// The maximum number of topics that one `largest-topics` call can list.
 const TOPICS_MAX: u32 = 1_000;
 
 impl Command {
@@ -100,10 +101,10 @@ impl Command {
         })
     }
 
-    /// Parses a call that an object has received. `None` if its `method` is no command.
+    /// Parses a call that an object has received. Returns `None` if `method` is not an operator command.
     ///
     /// # Errors
-    /// As [`Command::parse`].
+    /// Same as [`Command::parse`].
     pub fn from_call(method: &str, request: &Bytes) -> Result<Option<Self>, Status> {
         let Some(name) = method.strip_prefix(METHOD_PREFIX) else {
             return Ok(None);
@@ -115,7 +116,8 @@ impl Command {
         }
     }
 
-    /// The method and the request that send this command to an object. The inverse of [`Command::from_call`].
+    /// Returns the method name and request that send this command to an object. This is the inverse of
+    /// [`Command::from_call`].
     #[must_use]
     pub fn to_call(&self) -> (String, Vec<u8>) {
         let (name, fields) = self.name_and_fields();
@@ -126,7 +128,7 @@ impl Command {
         (format!("{METHOD_PREFIX}{name}"), Body { fields, data }.encode())
     }
 
-    /// The status of a receiver that does not run this command.
+    /// Returns the UNIMPLEMENTED status with which a receiver rejects this command if it does not handle it.
     #[must_use]
     pub fn not_served(&self) -> Status {
         unknown(self.name_and_fields().0)
@@ -219,7 +221,7 @@ impl Command {
 }
 
 impl Step {
-    /// `None` if `name` is no step.
+    /// Parses a step. Returns `None` if `name` is not the name of a step.
     fn parse(name: &str, body: &Body) -> Result<Option<Self>, Status> {
         Ok(Some(match name {
             "inspect" => Self::Inspect,
@@ -276,12 +278,12 @@ impl Step {
 }
 
 impl HighWater {
-    /// Reads the marks in the request or the response of [`Step::RestoreStop`].
+    /// Parses the high-water marks from a [`Step::RestoreStop`] request or response.
     pub(crate) fn parse(body: &Body) -> Result<Self, Status> {
         serde_json::from_value(body.fields["highWater"].clone()).map_err(|error| invalid("highWater", &error))
     }
 
-    /// The response to [`Step::RestoreStop`].
+    /// Encodes the marks as the response to [`Step::RestoreStop`].
     pub(crate) fn to_body(self) -> Body {
         json!({ "highWater": self }).into()
     }
@@ -321,12 +323,12 @@ impl RestorePlan {
 
 fn object_in(body: &Body) -> Result<ObjectName, Status> {
     let name = body.text("object")?;
-    // `parse` also reads other spellings of a number, such as `shard-01`.
+    // `parse` also accepts non-canonical numbers such as `shard-01`, so require the name to round-trip.
     let object = ObjectName::parse(&name).filter(|object| object.to_string() == name);
     object.ok_or_else(|| no_such_object(&name))
 }
 
-/// The error for a command that names an object which the deployment does not have.
+/// Returns the error for a command that refers to an object that does not exist in this deployment.
 pub(crate) fn no_such_object(name: &str) -> Status {
     invalid("object", &format!("this deployment has no {name:?}"))
 }
@@ -351,7 +353,7 @@ mod tests {
         restore-begin restore-piece restore-page restore-finish delete-file devices retire-device \
         retire-user erase-user reshard abort-reshard";
 
-    /// Has the fields of every command. No value is a default.
+    /// Builds a body that contains the fields of every command, all set to non-default values.
     fn body_for(name: &str) -> Body {
         let cursor = match name {
             "largest-topics" => json!([1, 2, 3, 4]),

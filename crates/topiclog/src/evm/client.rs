@@ -1,8 +1,9 @@
-//! Checks the wallet signatures of one request against chain nodes. Start at `EvmChains`.
+//! Checks the wallet signatures in one request against chain nodes. Start at `EvmChains`.
 //!
-//! The client reads the header of each block once, then checks each signature at its block's hash. If a node rejects
-//! that call, the client asks by block number instead, and uses the verdict without caching it. There are no other
-//! retries: the request has a deadline, and its sender can retry. A remembered verdict at a settled block needs no node.
+//! The client fetches each block's header once, then checks each signature at that block's hash. If a node
+//! rejects the call, the client falls back to the block number and uses the verdict without caching it.
+//! Nothing else is retried, because the request has a deadline and its sender can retry. A cached verdict for
+//! a settled block (one too old to be reorganised) is used without contacting a node.
 
 use std::{cell::RefCell, collections::HashMap, fmt, future::Future, pin::pin};
 
@@ -28,10 +29,11 @@ use crate::evm::{
     verdict_cache::{CacheLookup, VerdictCache, VerdictKey},
 };
 
-/// The limit on concurrent node requests per call. A Worker can wait for the headers of six responses at once.
+/// The maximum number of concurrent node requests per call. A Worker can wait for the headers of only six
+/// responses at a time.
 pub const CONCURRENT_REQUESTS: usize = 6;
 
-/// Why a node's response did not arrive. Never contains the node's address.
+/// The reason an HTTP request to a chain node failed. Never contains the node's address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
     /// The deadline passed.
@@ -51,7 +53,8 @@ pub enum TransportError {
 /// The I/O that the client needs: HTTP, a timer, a clock and a log.
 #[allow(async_fn_in_trait, reason = "everything here runs on one thread")]
 pub trait Transport: fmt::Debug + 'static {
-    /// Posts a JSON document and returns the answer's body, at most `answer_bytes_max` long. Redirects are not followed.
+    /// Sends a JSON document in a POST request and returns the response body, which is limited to
+    /// `answer_bytes_max` bytes. Redirects are not followed.
     ///
     /// # Errors
     /// [`TransportError`].
@@ -66,7 +69,7 @@ pub trait Transport: fmt::Debug + 'static {
     /// Resolves after `milliseconds`.
     async fn delay(&self, milliseconds: u32);
 
-    /// Seconds since the Unix epoch.
+    /// Returns the current time, in seconds since the Unix epoch.
     fn now_seconds(&self) -> u64;
 
     /// Writes a line to the operator's log.
@@ -81,7 +84,7 @@ pub struct EvmChains<T> {
     verdicts: RefCell<VerdictCache>,
 }
 
-/// A signature to check at a block whose header has been read.
+/// A wallet signature for a node to check, once the header of its block has been fetched.
 #[derive(Clone, Copy, Debug)]
 struct Ask<'a> {
     account: AccountId,
@@ -175,7 +178,8 @@ impl<T: Transport> EvmChains<T> {
                 BlockChoice::Number(question.block_number),
             )
         };
-        // Read the heads first, so that a block mined between the two reads is found, not reported as missing.
+        // Fetch each chain's newest block first, so that a block mined between the two reads is found instead
+        // of being reported as missing.
         let heads = self
             .read_headers(questions.iter().map(|question| head_key(question)), deadline_ms)
             .await;
@@ -214,7 +218,7 @@ impl<T: Transport> EvmChains<T> {
             .await
     }
 
-    /// Reads each block once. Chains without a route are left out.
+    /// Fetches the header of each distinct block in `block_keys`. Skips chains that have no configured node.
     async fn read_headers(&self, block_keys: impl Iterator<Item = BlockKey>, deadline_ms: u32) -> Headers {
         let mut wanted: Vec<BlockKey> = Vec::new();
         for block_key in block_keys {
@@ -241,7 +245,8 @@ impl<T: Transport> EvmChains<T> {
             .await
     }
 
-    /// Whether the account accepts the signature in the state of the block.
+    /// Returns whether the account accepts the signature as of the block described by `header`. Queries the
+    /// node unless the verdict is cached.
     async fn ask(
         &self,
         url: &HttpUrl,

@@ -18,18 +18,18 @@ const NOW_SECONDS: u64 = 1_800_000_000;
 const CHAIN: u64 = 10;
 const HEAD: u64 = 100;
 
-/// How a node behaves.
+/// The behaviour of a simulated chain node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Manner {
     Honest,
-    /// Rejects calls that name a block by hash.
+    /// Rejects calls that identify a block by its hash.
     ByNumberOnly,
     Hangs,
     Fails(TransportError),
     Garbage,
     AnswersForOtherBlock,
     IsOnOtherChain,
-    /// Its newest block is this old, in seconds.
+    /// Reports a newest block that is this many seconds old.
     Lags(u64),
 }
 
@@ -39,7 +39,7 @@ struct Node {
     asked: Rc<RefCell<Vec<String>>>,
 }
 
-/// In these tests, a signature is valid if its first byte is 1.
+/// Returns the simulated node's verdict on an `eth_call`: a signature is valid if its first byte is 1.
 fn judge(parameters: &Value) -> u8 {
     let program = parameters[0]["data"].as_str().expect("a program");
     let signature = crate::evm::validator::VALIDATOR.len() + 64;
@@ -111,7 +111,7 @@ impl Transport for Node {
         }
     }
 
-    /// Resolves at once, so the deadline passes as soon as the client has to wait.
+    /// Resolves immediately, so the deadline expires as soon as the client has to wait.
     async fn delay(&self, _milliseconds: u32) {}
 
     fn now_seconds(&self) -> u64 {

@@ -4,26 +4,28 @@ use conclave_identity::signature::wallet::{Block, is_fresh};
 
 use crate::evm::rpc::NodeFault;
 
-/// The maximum age of a node's newest block, in seconds; the same as for a fresh block. With a node that lags further,
-/// stale blocks would look fresh.
+/// The maximum age of a node's newest block, in seconds. Equal to the age limit for a fresh block, because a
+/// node that lags further behind would make stale blocks look fresh.
 pub const HEAD_AGE_SECONDS_MAX: u64 = conclave_identity::signature::wallet::MAX_BLOCK_AGE_SECONDS;
-/// A node's claim that a later block does not exist is trusted only if its newest block is at most this many seconds
-/// old. That is five blocks of the slowest chain in use.
+/// The maximum age, in seconds, of a node's newest block for its claim that a later block does not exist to
+/// be trusted. This is five blocks on the slowest chain in use.
 pub const HEAD_CURRENT_SECONDS: u64 = 60;
 
-/// A block as a node describes it.
+/// A block header, as reported by a chain node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// Number and time.
+    /// The block's number and timestamp.
     pub block: Block,
     /// The block's hash, which permanently identifies its state.
     pub hash: [u8; 32],
 }
 
-/// Checks whether block `number` is fresh enough for an update. `head` is the node's newest block, read before `block`.
+/// Returns whether block `number` is recent enough for a wallet signature in an identity update. `head` is
+/// the node's newest block, which must have been read before `block`.
 ///
 /// # Errors
-/// [`NodeFault`] if `block` could not be read, the node lags too far behind, or its blocks contradict each other.
+/// [`NodeFault`] if `block` could not be read, the node lags too far behind, or its blocks contradict each
+/// other.
 pub fn freshness(
     head: Header,
     number: u64,

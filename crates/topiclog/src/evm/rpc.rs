@@ -1,7 +1,7 @@
 //! Builds the two JSON-RPC requests that we send to nodes, and decodes the responses.
 //!
-//! The decoders never panic: any input gives a value or a [`NodeFault`]. A node's error messages are dropped, because
-//! they may contain its secrets.
+//! The decoders never panic: any input gives a value or a [`NodeFault`]. A node's error messages are dropped,
+//! because they may contain its secrets.
 
 use crate::chains::BlockChoice;
 use conclave_identity::signature::wallet::Block;
@@ -13,24 +13,30 @@ use crate::evm::{
     validator::{ANSWER_BYTES, INVALID, VALID, VALIDATOR},
 };
 
-/// The size limit of a block response, in bytes. It lists the block's transaction hashes, 69 bytes each.
+/// The maximum size of a block response, in bytes. The response lists all of the block's transaction hashes,
+/// at 69 bytes each.
 pub const BLOCK_ANSWER_BYTES_MAX: usize = 4 << 20;
-/// The size limit of a call response, in bytes. A verdict takes about 100; errors include contract output.
+/// The maximum size of an `eth_call` response, in bytes. A verdict takes about 100 bytes, but an error can
+/// include contract output.
 pub const CALL_ANSWER_BYTES_MAX: usize = 64 << 10;
-/// The longest creation code that nodes run (EIP-3860), in bytes. A longer program runs as an account's code.
+/// The maximum length of contract creation code that nodes will run (EIP-3860), in bytes. A longer program is
+/// run as the code of a stand-in account instead.
 pub const CREATION_CODE_BYTES_MAX: usize = 49_152;
 
-/// The gas limit of every call, because a stranger chooses the code that runs. After paying for the longest program, it
-/// leaves the 2^23 gas that the validator needs to call a signature invalid.
+/// The gas limit for every `eth_call`, needed because the wallet code is untrusted. Even after paying for the
+/// longest program, it leaves the 2^23 gas that the validator needs before it can declare a signature
+/// invalid.
 pub const CALL_GAS: u64 = 10_000_000;
 
-/// A program too long for creation code replaces this account's code for one call. Nobody owns the account.
+/// The address of an account that nobody owns. A program that is too long to be creation code overrides this
+/// account's code for the duration of one call.
 const STAND_IN_ACCOUNT: &str = "0x636f6e636c6176652076616c696461746f722031";
 
-/// All requests use the same id, because they are never batched.
+/// The JSON-RPC id of every request. One id is enough because requests are never batched.
 const ID: u64 = 1;
 
-/// Why a node gave no usable response. A fault is never a verdict (API-231).
+/// The reason a chain node returned no usable response. A fault never counts as a verdict on a signature
+/// (API-231).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NodeFault {
     /// The HTTP request failed.
@@ -39,7 +45,7 @@ pub enum NodeFault {
     /// The response is not a valid JSON-RPC response for the method.
     #[error("the node's answer cannot be read: {0}")]
     Unreadable(&'static str),
-    /// The node reports an error.
+    /// The node returned a JSON-RPC error.
     #[error("the node answers with error {code}")]
     Refused {
         /// The JSON-RPC error code.
@@ -48,30 +54,30 @@ pub enum NodeFault {
     /// The node has no such block: the node lags behind, has pruned it, or the block does not exist yet.
     #[error("the node has no block {number}")]
     NoSuchBlock {
-        /// The block asked for.
+        /// The number of the requested block.
         number: u64,
     },
-    /// The node answered about another block.
+    /// The node returned a different block from the one requested.
     #[error("the node answers about block {answered}, not {asked}")]
     OtherBlock {
-        /// The block asked for.
+        /// The number of the requested block.
         asked: u64,
-        /// The block of the answer.
+        /// The number of the block that the node returned.
         answered: u64,
     },
-    /// The call ran on another chain.
+    /// The call ran on a different chain from the expected one.
     #[error("the node is not on this chain")]
     OtherChain,
     /// The node's gas limit is too low to reach a verdict.
     #[error("the node allows too little gas for a verdict")]
     TooLittleGas,
-    /// Two of the node's blocks cannot be on one chain.
+    /// The node reported two blocks that cannot belong to the same chain.
     #[error("the node's blocks contradict each other")]
     Contradiction,
-    /// The node's newest block is too old for the question.
+    /// The node's newest block is too old for its response to be trusted.
     #[error("the node's newest block is {age_seconds} s old")]
     StaleHead {
-        /// The age of its newest block, in seconds.
+        /// The age of the node's newest block, in seconds.
         age_seconds: u64,
     },
 }
@@ -195,7 +201,7 @@ pub fn read_block(body: &[u8], asked: BlockChoice) -> Result<Header, NodeFault> 
 /// Decodes the response to [`run_request`]. Returns whether the account accepts the signature.
 ///
 /// # Errors
-/// [`NodeFault`] if the response is not a verdict of the validator on this chain.
+/// [`NodeFault`] if the response is not a verdict from the validator program on the chain `chain_id`.
 pub fn read_verdict(body: &[u8], chain_id: u64) -> Result<bool, NodeFault> {
     let result = read::<String>(body)?.ok_or(NodeFault::Unreadable("a call has no result"))?;
     let answer: [u8; ANSWER_BYTES] =

@@ -1,37 +1,38 @@
-//! The EVM program that a node runs to check a signature by ERC-6492. Start at `LISTING`.
+//! The EVM program that a node runs to check a signature according to ERC-6492. Start at `LISTING`.
 //!
-//! We cannot use a published validator. None tells an invalid signature (API-271) from a node that allows too little
-//! gas (API-231), and each one reverts on a valid signature or accepts an invalid one.
-//! `docs/decisions/0007-identity-admission.md` lists the cases.
+//! No published validator is usable here. None of them distinguishes an invalid signature (API-271) from a
+//! node that allows too little gas (API-231), and each either reverts on some valid signature or accepts an
+//! invalid one. `docs/decisions/0007-identity-admission.md` lists the cases.
 //!
-//! The program is the creation code of a contract that is never created: `eth_call` without a recipient runs it and
-//! returns its output. The arguments are appended to the code: the account (left-padded to 32 bytes), the hash (32
-//! bytes), and the signature (the rest). So the program finds them in the same place whether it runs as creation code
-//! or as an account's code.
+//! The program is the creation code of a contract that is never deployed: an `eth_call` without a recipient
+//! runs it and returns its output. The arguments are appended to the code, so that the program finds them in
+//! the same place whether it runs as creation code or as an account's code. They are the account (left-padded
+//! to 32 bytes), the hash (32 bytes) and the signature (the remaining bytes).
 //!
-//! The steps, in the order of ERC-6492:
+//! The steps follow the order of ERC-6492:
 //!
-//! 1. A signature that ends in the magic word wraps a factory, a message to the factory and an inner signature. If the
-//!    account has no code yet, call the factory, then ask the account (ERC-1271). If it has code, ask it first; if it
-//!    rejects, call the factory and ask again. The signature is invalid if the wrapper is malformed, the factory fails
-//!    or the account still has no code.
-//! 2. Otherwise, if the account has code, ask it.
+//! 1. A signature that ends in the magic word is a wrapper around a factory address, call data for the
+//!    factory and an inner signature. If the account has no code yet, call the factory, then query the
+//!    account (ERC-1271). If it has code, query it first; if it rejects the signature, call the factory and
+//!    query it again. The signature is invalid if the wrapper is malformed, the factory call fails or the
+//!    account still has no code.
+//! 2. Otherwise, if the account has code, query it.
 //! 3. Otherwise, expect a 65-byte recoverable ECDSA signature by the account's own key, ending in 27 or 28.
 //!
-//! The program never reverts. It returns [`ANSWER_BYTES`] bytes: the verdict and the chain id. If a call starts with
-//! little gas, uses most of it and fails, the cause may be the node's gas limit and not the wallet. The result is then
-//! [`UNDECIDED`]. Any other failure makes the signature invalid.
+//! The program never reverts. It returns [`ANSWER_BYTES`] bytes: the verdict and the chain id. If a call
+//! starts with little gas, uses most of it and fails, the cause may be the node's gas limit rather than the
+//! wallet, so the result is [`UNDECIDED`]. Any other failure makes the signature invalid.
 
-/// The verdict of a signature the account does not accept.
+/// The verdict byte for a signature that the account rejects.
 pub const INVALID: u8 = 0;
-/// The verdict of a signature the account accepts.
+/// The verdict byte for a signature that the account accepts.
 pub const VALID: u8 = 1;
-/// No verdict: the node's gas limit is too low.
+/// The verdict byte returned when the node's gas limit is too low to decide.
 pub const UNDECIDED: u8 = 2;
-/// The length of an answer: one byte of verdict and the chain id as 32 bytes, most significant first.
+/// The length of the validator's output: one verdict byte, followed by the chain id as 32 big-endian bytes.
 pub const ANSWER_BYTES: usize = 33;
 
-/// The last 32 bytes of a wrapped signature: 0x6492, sixteen times.
+/// Returns the 32-byte suffix that marks an ERC-6492 wrapped signature: 0x6492 repeated sixteen times.
 const fn wrapper_magic() -> [u8; 32] {
     let mut magic = [0x64; 32];
     let mut index = 1;
@@ -42,10 +43,10 @@ const fn wrapper_magic() -> [u8; 32] {
     magic
 }
 
-/// The assembled bytecode.
+/// The assembled EVM bytecode of the signature validator.
 pub const VALIDATOR: [u8; length(LISTING)] = assemble(LISTING);
 
-/// Returns the bytecode with its arguments appended.
+/// Returns the validator's bytecode with its arguments appended.
 #[must_use]
 pub fn with_arguments(account: &[u8; 20], hash: &[u8; 32], signature: &[u8]) -> Vec<u8> {
     [&VALIDATOR[..], &[0; 12], account, hash, signature].concat()
@@ -71,24 +72,24 @@ enum Label {
 
 const LABELS: usize = Label::Arguments as usize + 1;
 
-/// One line of the listing.
+/// One element of the EVM assembly listing.
 #[derive(Clone, Copy)]
 enum Line {
     /// An instruction without an operand.
     Op(u8),
-    /// PUSH1.
+    /// A PUSH1 instruction with its one-byte operand.
     Byte(u8),
-    /// PUSH2.
+    /// A PUSH2 instruction with its two-byte operand.
     Word(u16),
-    /// PUSH4.
+    /// A PUSH4 instruction with its four-byte operand.
     Four([u8; 4]),
-    /// PUSH32 of the magic word.
+    /// A PUSH32 instruction that pushes the ERC-6492 magic word.
     Magic,
-    /// PUSH2 of a label's offset plus this many bytes.
+    /// A PUSH2 instruction that pushes a label's offset plus the given number of bytes.
     PushLabel(Label, u16),
-    /// The label's JUMPDEST.
+    /// Defines the label at this position, and emits a JUMPDEST.
     At(Label),
-    /// Where the program ends and its arguments begin.
+    /// Marks the end of the program and the start of its arguments.
     End,
 }
 
@@ -132,52 +133,58 @@ const CALL: Line = Op(0xf1);
 const RETURN: Line = Op(0xf3);
 const STATICCALL: Line = Op(0xfa);
 
-// The memory layout. An argument's position is its offset in the code.
-/// Temporary words, results of calls, and the program's output.
+// The program's memory layout. The "position" of an argument is its offset in the code.
+/// The memory slot for temporary words, call results and the program's output.
 const SCRATCH: Line = Byte(0x00);
 const ACCOUNT: Line = Byte(0x20);
 const HASH: Line = Byte(0x40);
-/// The position of the signature to check.
+/// The memory slot that holds the code offset of the signature to check.
 const SIGNATURE: Line = Byte(0x60);
-/// The signature's length. While a wrapper is parsed: the wrapper's length without the magic word.
+/// The memory slot that holds the signature's length. While an ERC-6492 wrapper is being parsed, it holds the
+/// wrapper's length without the magic word.
 const SIGNATURE_LENGTH: Line = Byte(0x80);
-/// The factory, first word of a wrapper.
+/// The memory slot that holds the factory address, which is the first word of an ERC-6492 wrapper.
 const FACTORY: Line = Byte(0xa0);
-/// The position of the message to the factory. At first its offset in the wrapper (the second word).
+/// The memory slot that holds the code offset of the factory's call data. Initially it holds the wrapper's
+/// second word, which is the offset of that data within the wrapper.
 const MESSAGE: Line = Byte(0xc0);
-/// The third word of the wrapper: the offset of the inner signature.
+/// The memory slot that holds the wrapper's third word: the offset of the inner signature.
 const INNER: Line = Byte(0xe0);
-/// How long the message to the factory is.
+/// The memory slot that holds the length of the factory's call data.
 const MESSAGE_LENGTH: Line = Word(0x100);
-/// The gas before a call.
+/// The memory slot that records how much gas was left before a call.
 const GAS_BEFORE: Line = Word(0x120);
-/// The call to the account: a right-aligned selector, then the fields below. Reused as ECRECOVER's input.
+/// The start of the memory area for the `isValidSignature` call data: a right-aligned selector, followed by
+/// the other `ASKED_*` fields. The area is reused for ECRECOVER's input.
 const ASKED_SELECTOR: Line = Word(0x140);
 const ASKED: Line = Word(0x15c);
 const ASKED_HASH: Line = Word(0x160);
 const ASKED_OFFSET: Line = Word(0x180);
 const ASKED_LENGTH: Line = Word(0x1a0);
 const ASKED_SIGNATURE: Line = Word(0x1c0);
-/// The length of the call data before the signature.
+/// The length of the `isValidSignature` call data that precedes the signature.
 const ASKED_HEAD_BYTES: Line = Byte(0x64);
-/// Where ECRECOVER takes its inputs: hash, v, r and s, 32 bytes each.
+/// The memory address of ECRECOVER's input: hash, v, r and s, 32 bytes each.
 const RECOVER_INPUT: Line = ASKED_HASH;
 const RECOVER_V_LAST_BYTE: Line = Word(0x19f);
 const RECOVER_R: Line = ASKED_LENGTH;
 const RECOVER_INPUT_BYTES: Line = Byte(0x80);
 const ECRECOVER: Line = Byte(1);
 
-/// The selector of `isValidSignature(bytes32,bytes)`. Also its result, left-aligned, for a valid signature.
+/// The selector of `isValidSignature(bytes32,bytes)`. That function returns the same value, left-aligned, for
+/// a valid signature.
 const IS_VALID_SIGNATURE: Line = Four([0x16, 0x26, 0xba, 0x7e]);
 
-/// A call that leaves less than 1/2^4 of the gas may have run out. Each call reserves 1/64, so four nested calls that
-/// all run out leave less than that.
+/// The threshold for suspecting that a call ran out of gas, as a right shift: it left less than 1/2^4 of the
+/// gas it started with. Each call holds back 1/64, so even four nested calls that all run out leave less than
+/// that.
 const SCARCE_GAS_SHIFT: Line = Byte(4);
 
-/// 2^23 gas counts as enough for any call: no transaction may use more than twice that (EIP-7825).
+/// The amount of gas that is considered enough for any call: 2^23. No transaction may use more than twice
+/// that (EIP-7825).
 const PLENTY_OF_GAS: Line = Four([0x00, 0x80, 0x00, 0x00]);
 
-/// The program. The stack is noted on the right, its top last.
+/// The validator's assembly listing. The comments on the right show the stack, with its top last.
 #[rustfmt::skip]
 const LISTING: &[Line] = &[
     // Load the account and the hash. The remaining bytes are the signature.
@@ -203,7 +210,7 @@ const LISTING: &[Line] = &[
     SIGNATURE_LENGTH, MSTORE, SIGNATURE, MSTORE,
     ACCOUNT, MLOAD, EXTCODESIZE, PushLabel(AskDeployed, 0), JUMPI,
 
-    // Deploy or prepare the account, then ask it.
+    // Call the factory to deploy or prepare the account, then query the account.
     At(Prepare),
     MESSAGE_LENGTH, MLOAD, MESSAGE, MLOAD, CODESIZE, ASKED_SIGNATURE, ADD, CODECOPY,
     GAS, GAS_BEFORE, MSTORE,
@@ -218,12 +225,13 @@ const LISTING: &[Line] = &[
     At(AskDeployed),
     PushLabel(Prepare, 0), PushLabel(Ask, 0), JUMP,
 
-    // The signature is not wrapped. The signer is a contract or a key.
+    // The signature is not wrapped, so the signer is either a deployed contract or a plain key.
     At(Plain),
     PushLabel(Invalid, 0),                                       // Invalid
     ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, PushLabel(Recover, 0), JUMPI,
 
-    // Asks the account. Jumps to Valid, to Undecided or, on rejection, to `back`.
+    // Call the account's `isValidSignature`. Jump to Valid, to Undecided or, on rejection, to the return
+    // address `back`.
     At(Ask),                                                     // back
     IS_VALID_SIGNATURE, ASKED_SELECTOR, MSTORE,
     HASH, MLOAD, ASKED_HASH, MSTORE,
@@ -241,7 +249,7 @@ const LISTING: &[Line] = &[
     PLENTY_OF_GAS, GAS_BEFORE, MLOAD, LT, AND, PushLabel(Undecided, 0), JUMPI,
     JUMP,
 
-    // Reads a length and checks that this many bytes follow it in the wrapper.
+    // Read the length word at `offset`, and check that the wrapper has that many bytes after it.
     At(ReadTail),                                                // back offset
     Byte(32), SIGNATURE_LENGTH, MLOAD, SUB, DUP2, GT, PushLabel(Invalid, 0), JUMPI,
     Byte(32), DUP2, PushLabel(Arguments, 64), ADD, SCRATCH, CODECOPY, SCRATCH, MLOAD, // back offset length

@@ -1,7 +1,10 @@
-//! Remembers verdicts on wallet signatures, in the memory of one process. Losing them costs only time and rate.
+//! An in-memory, per-process cache of verdicts on wallet signatures. Losing it only costs time and rate limit
+//! quota.
 //!
-//! A verdict belongs to a block hash, which fixes the chain's state. A reorganisation can give a young block's number to
-//! another block, so such a verdict counts only together with a current header. A settled block needs no header.
+//! A verdict is tied to a block hash, which determines the chain's state. A reorganisation can reassign a
+//! recent block's number to another block, so a verdict for a recent block must be confirmed against a
+//! freshly fetched header. A verdict for a *settled* block, which is too old to be reorganised, needs no
+//! header.
 
 use conclave_identity::AccountId;
 use lru::LruCache;
@@ -9,14 +12,14 @@ use sha2::{Digest as _, Sha256};
 
 use super::header::Header;
 
-/// How many verdicts are kept at most.
+/// The maximum number of cached verdicts.
 pub const VERDICTS_MAX: usize = 10_000;
 
-/// A block that is still on its chain at this age stays there, in seconds. Ethereum finalises a block in about a quarter
-/// of an hour, and its rollups follow within minutes.
+/// The age, in seconds, at which a block that is still on its chain is considered safe from reorganisation.
+/// Ethereum finalises a block in about 15 minutes, and its rollups follow within minutes.
 pub const SETTLED_SECONDS: u64 = 60 * 60;
 
-/// The cache key: a hash of a question.
+/// The key of a cached verdict: a hash of the account, block number, signed hash and signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct VerdictKey([u8; 32]);
 
@@ -24,7 +27,8 @@ impl VerdictKey {
     /// Computes the key for `account`'s signature of `hash` at the block `block_number`.
     #[must_use]
     pub fn new(account: AccountId, block_number: u64, hash: &[u8; 32], signature: &[u8]) -> VerdictKey {
-        // Every part but the last has a fixed length, so no two questions give the same bytes.
+        // Every field but the last has a fixed length, so different inputs never concatenate to the same
+        // bytes.
         VerdictKey(
             Sha256::new()
                 .chain_update(account.chain_id.to_be_bytes())
@@ -38,14 +42,14 @@ impl VerdictKey {
     }
 }
 
-/// What the cache knows about a question before any node is asked.
+/// The result of looking up a signature's verdict in the cache, before any node is contacted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CacheLookup {
-    /// There is no verdict.
+    /// No verdict is cached.
     Nothing,
-    /// There is a verdict, but its block may have been replaced.
+    /// A verdict is cached, but its block is recent enough to have been replaced by a reorganisation.
     Young,
-    /// The verdict is final: whether the signature is valid.
+    /// A final verdict is cached. The value is whether the signature is valid.
     Settled(bool),
 }
 
@@ -56,19 +60,20 @@ struct Entry {
     is_settled: bool,
 }
 
-/// The [`VERDICTS_MAX`] most recently used verdicts.
+/// An LRU cache of up to [`VERDICTS_MAX`] verdicts on wallet signatures.
 #[derive(Debug)]
 pub struct VerdictCache(LruCache<VerdictKey, Entry>);
 
 impl Default for VerdictCache {
     fn default() -> Self {
-        // `LruCache::new` would allocate the whole table, and most isolates never see a wallet. `put` keeps the limit.
+        // `LruCache::new` would allocate the whole table up front, and most isolates never see a wallet
+        // signature. `put` enforces the limit instead.
         Self(LruCache::unbounded())
     }
 }
 
 impl VerdictCache {
-    /// Looks a question up without a header.
+    /// Looks up a verdict without checking it against a block header.
     pub fn recall(&mut self, key: VerdictKey) -> CacheLookup {
         match self.0.get(&key) {
             None => CacheLookup::Nothing,
@@ -77,14 +82,16 @@ impl VerdictCache {
         }
     }
 
-    /// The verdict, if it was reached at the block of `header`. A node must have sent that header just now.
+    /// Returns the cached verdict if it was reached at the block that `header` describes, and otherwise
+    /// evicts it. `header` must be freshly fetched from a node.
     pub fn confirm(&mut self, key: VerdictKey, header: Header, now_seconds: u64) -> Option<bool> {
         let entry = self.0.pop(&key).filter(|entry| entry.block_hash == header.hash)?;
         self.put(key, header, entry.is_valid, now_seconds);
         Some(entry.is_valid)
     }
 
-    /// Remembers a verdict at the block of `header`. A node must have sent that header just now.
+    /// Caches a verdict reached at the block that `header` describes. `header` must be freshly fetched from a
+    /// node.
     pub fn put(&mut self, key: VerdictKey, header: Header, is_valid: bool, now_seconds: u64) {
         let entry = Entry {
             block_hash: header.hash,

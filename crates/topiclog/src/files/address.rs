@@ -1,19 +1,20 @@
-//! The address of a file: the base URL, a slash, and the file's SHA-256 in lower-case hexadecimal (ATCH-010).
+//! File URLs, which consist of the base URL, a slash, and the file's SHA-256 in lower-case hexadecimal
+//! (ATCH-010).
 
 use std::{fmt, str::FromStr};
 
 use bytes::Bytes;
 use conclave_url::{HttpUrl, Origin, UrlError};
 
-/// The path below which the Worker serves files.
+/// The path prefix under which the Worker serves files.
 const PATH: &str = "/files";
 
-/// The SHA-256 of a file's bytes, which is its only name.
+/// The SHA-256 of a file's contents, which is the file's only identifier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Digest(pub [u8; 32]);
 
 impl Digest {
-    /// Parses 64 hexadecimal digits in lower case.
+    /// Parses 64 lower-case hexadecimal digits.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let mut bytes = [0; 32];
@@ -21,7 +22,8 @@ impl Digest {
         (!text.bytes().any(|digit| digit.is_ascii_uppercase())).then_some(Self(bytes))
     }
 
-    /// The file that a request's path names. `None` for any other path.
+    /// Extracts the digest from a request path of the form `/files/<digest>`. Returns `None` for any other
+    /// path.
     #[must_use]
     pub fn of_path(path: &str) -> Option<Self> {
         Self::parse(path.strip_prefix(PATH)?.strip_prefix('/')?)
@@ -38,7 +40,7 @@ impl fmt::Display for Digest {
     }
 }
 
-/// A URL that clients accept as the base of the files (ATCH-002).
+/// A validated base URL for files, in a form that clients accept (ATCH-002).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BaseUrl(String);
 
@@ -93,7 +95,8 @@ impl fmt::Display for BaseUrl {
     }
 }
 
-/// Returns whether `path` is empty, or consists of segments that have only the unreserved characters of RFC 3986.
+/// Returns whether `path` is empty, or consists of segments that have only the unreserved characters of
+/// RFC 3986.
 fn is_plain_path(path: &str) -> bool {
     let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
     let is_plain = |segment: &str| !matches!(segment, "" | "." | "..") && segment.bytes().all(is_unreserved);

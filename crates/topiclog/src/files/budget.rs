@@ -1,4 +1,5 @@
-//! Limits what each caller uploads in a day, with one stored token bucket for each caller (see [`crate::budgets`]).
+//! Limits how much each caller can upload per day, using one persistent token bucket per caller (see
+//! [`crate::budgets`]).
 
 use conclave_limits::TokenBucket;
 use conclave_sql::{Row, Sql, SqlError, Value};
@@ -9,32 +10,35 @@ use crate::{
     budgets::{DAY_MS, ROW_KEPT_MS, charged, halvings},
 };
 
-/// `earned_ms` is when the bucket is full again. `bytes` is a total for the operator. Backups leave out the rows.
+/// The table of upload budgets, with one row per caller. `earned_ms` is the time at which the caller's token
+/// bucket is full again, and `bytes` is a running total for the operator. Backups omit the rows.
 pub(super) const TABLE: &str = "CREATE TABLE usage (caller TEXT PRIMARY KEY, bytes INTEGER NOT NULL, earned_ms INTEGER NOT NULL) WITHOUT ROWID";
 
 const WRITE: &str =
     "INSERT INTO usage VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET bytes = bytes + ?2, earned_ms = ?3";
 
-/// A shorter file costs this many bytes, because it needs as many rows and requests.
+/// The minimum charge for an upload, in bytes. A smaller file still needs just as many rows and requests.
 const CHARGED_BYTES_MIN: u64 = 64 << 10;
-/// The most entries in a list of the largest callers.
+/// The maximum number of entries that `largest_callers` returns.
 const CALLERS_MAX: u32 = 1_000;
 
-/// What every caller may upload in a day, at the present fill of the storage.
+/// The daily upload allowance of each caller, which shrinks as the storage fills up.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Budget {
     bytes_per_day: u64,
 }
 
 impl Budget {
-    /// `bytes_per_day` is the budget while the storage is nearly empty.
+    /// Creates the budget for storage that is `filled_tenths` tenths full. `bytes_per_day` is the allowance
+    /// while the storage is nearly empty.
     pub(super) fn new(bytes_per_day: u64, filled_tenths: u64) -> Self {
         Self {
             bytes_per_day: (bytes_per_day >> halvings(filled_tenths)).max(1),
         }
     }
 
-    /// Charges an upload, unless the budget is used up already. Then returns the milliseconds until it has room.
+    /// Charges an upload of `bytes` to `payer`. If the budget is already exhausted, charges nothing and
+    /// returns the time to wait, in milliseconds, as the inner error.
     pub(super) fn charge(
         self,
         sql: &impl Sql,
@@ -44,7 +48,7 @@ impl Budget {
     ) -> Result<Result<(), u64>, SqlError> {
         let rows = sql.query("SELECT earned_ms FROM usage WHERE caller = ?", &[payer.into()])?;
         let bucket = TokenBucket::new(rows.first().map_or(Ok(0), |row| row.unsigned(0))?);
-        // A bucket that is not empty admits a file of any size.
+        // As long as the bucket is not empty, a file of any size is admitted.
         let wait_ms = bucket.wait(DAY_MS - 1, now_ms);
         if wait_ms > 0 {
             return Ok(Err(wait_ms));
@@ -56,7 +60,7 @@ impl Budget {
     }
 }
 
-/// Forgets the callers that have been idle for a week.
+/// Deletes the budgets of callers that have been idle for a week.
 pub(super) fn prune(sql: &impl Sql, now_ms: u64) -> Result<(), SqlError> {
     let oldest_ms = now_ms.saturating_sub(ROW_KEPT_MS);
     sql.execute("DELETE FROM usage WHERE earned_ms < ?", &integers([oldest_ms])?)
@@ -67,7 +71,7 @@ pub(super) fn erase(sql: &impl Sql, payer: &str) -> Result<(), SqlError> {
     sql.execute("DELETE FROM usage WHERE caller = ?", &[payer.into()])
 }
 
-/// Lists the callers that have been charged the most bytes, in the form of a shard's list.
+/// Lists the callers that have been charged the most bytes, in the same JSON format that shards use.
 pub(super) fn largest_callers(sql: &impl Sql) -> Result<serde_json::Value, SqlError> {
     let statement = "SELECT caller, bytes FROM usage ORDER BY bytes DESC LIMIT ?";
     let entry = |row: &Row| Ok(json!({ "caller": row.text(0)?, "envelopes": 0, "bytes": row.unsigned(1)? }));

@@ -1,24 +1,31 @@
-//! The methods of the object `files`, and their messages. Only the Worker calls them, and each is safe to run twice.
+//! The methods of the `files` object, and their messages. Only the Worker calls these methods, and each is
+//! safe to retry.
 
 use bytes::Bytes;
 use prost::Message;
 
-/// [`Create`], answered by [`Ticket`]: charges an upload to its caller's budget.
+/// The method that charges an upload to the caller's budget and authorises it. Takes a [`Create`] and returns
+/// a [`Ticket`].
 pub(crate) const CREATE: &str = "create";
-/// [`Begin`], answered by [`Length`]: uses a ticket. ALREADY_EXISTS if the file is stored.
+/// The method that redeems a ticket to start an upload. Takes a [`Begin`] and returns a [`Length`], or fails
+/// with ALREADY_EXISTS if the file is already stored.
 pub(crate) const BEGIN: &str = "begin";
-/// [`Put`], answered by [`PieceName`]: writes a piece that belongs to no file yet.
+/// The method that stores one piece of an upload, which does not belong to a file yet. Takes a [`Put`] and
+/// returns a [`PieceName`].
 pub(crate) const PUT: &str = "put";
-/// [`Pieces`]: makes them a file. The Worker has checked that they have the digest.
+/// The method that commits the uploaded [`Pieces`] as a file. The Worker must already have verified that they
+/// match the digest.
 pub(crate) const FINISH: &str = "finish";
-/// [`Pieces`]: deletes those of a failed upload now, instead of an hour later.
+/// The method that deletes the [`Pieces`] of a failed upload right away, instead of an hour later.
 pub(crate) const ABANDON: &str = "abandon";
-/// [`Range`] with only a digest, answered by [`Length`].
+/// The method that looks up a file's [`Length`]. Takes a [`Range`] in which only the digest is set.
 pub(crate) const FIND: &str = "find";
-/// [`Range`], answered by its first bytes, as far as they lie in one piece.
+/// The method that reads a [`Range`] of a file. Returns the bytes from the start of the range, stopping early
+/// at the end of a stored piece.
 pub(crate) const READ: &str = "read";
 
-/// The limit at which a caller has too many transfers under way. It has room again within moments.
+/// The rate limit category reported when a caller has too many file transfers in flight. The condition clears
+/// within moments.
 pub(crate) const BUSY: &str = "file_transfers";
 
 #[derive(Message)]
@@ -27,7 +34,7 @@ pub(crate) struct Create {
     pub(crate) digest: Bytes,
     #[prost(uint64, tag = "2")]
     pub(crate) length: u64,
-    /// The caller whose budget pays. Empty for nobody.
+    /// The caller whose upload budget is charged, or empty to charge no one.
     #[prost(string, tag = "3")]
     pub(crate) payer: String,
 }
@@ -61,7 +68,7 @@ pub(crate) struct Length {
 pub(crate) struct Put {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) data: Bytes,
-    /// The caller whose quota of the object's memory is used. Empty for nobody.
+    /// The caller whose share of the object's memory is charged for the transfer, or empty to charge no one.
     #[prost(string, tag = "2")]
     pub(crate) holder: String,
 }
@@ -76,7 +83,7 @@ pub(crate) struct PieceName {
 pub(crate) struct Pieces {
     #[prost(bytes = "bytes", tag = "1")]
     pub(crate) digest: Bytes,
-    /// In the order of their bytes.
+    /// The names of the pieces, in file order.
     #[prost(string, repeated, tag = "2")]
     pub(crate) names: Vec<String>,
 }
@@ -89,7 +96,7 @@ pub(crate) struct Range {
     pub(crate) start: u64,
     #[prost(uint64, tag = "3")]
     pub(crate) length: u64,
-    /// As in [`Put`].
+    /// The caller whose share of the object's memory is charged for the transfer, as in [`Put`].
     #[prost(string, tag = "4")]
     pub(crate) holder: String,
 }

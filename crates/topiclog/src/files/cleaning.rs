@@ -1,5 +1,5 @@
-//! Garbage collection, from the alarm of the object `files`: removes expired files and tickets, and deletes the pieces
-//! that no file uses. It sets no alarm when no work is left.
+//! Garbage collection for the `files` object, driven by its alarm. Removes expired files and upload tickets,
+//! and deletes the pieces that no file uses. No alarm is set when there is no work left.
 
 use std::cell::Cell;
 
@@ -18,14 +18,15 @@ use crate::{
     status::from_sql_error,
 };
 
-/// The most files that one alarm removes, and the most pieces that it deletes.
+/// The maximum number of files removed, and of pieces deleted, in one alarm.
 const STEP_ITEMS: u64 = 50;
-/// The pause between two steps, in milliseconds. Leaves most of the object's time to its callers.
+/// The pause between two garbage collection steps, in milliseconds. It leaves most of the object's time for
+/// serving calls.
 const STEP_PAUSE_MS: u64 = 100;
-/// The wait before a failed step is tried again, in milliseconds.
+/// The delay before a failed garbage collection step is retried, in milliseconds.
 const RETRY_MS: u64 = 60_000;
 
-/// What the cleaning works on.
+/// The storage and configuration of the `files` object, borrowed for garbage collection.
 pub(super) struct Storage<'a, P> {
     pub(super) platform: &'a P,
     pub(super) configuration: &'a Configuration,
@@ -71,7 +72,8 @@ impl<P: ObjectPlatform> Storage<'_, P> {
             let Some(piece) = due.map_err(from_sql_error)? else {
                 break;
             };
-            // After a crash, an upload must not find the piece open again.
+            // Make the piece's closed state durable before deleting it. Otherwise a crash could reopen it,
+            // and an upload could commit a deleted piece.
             self.platform.sync().await?;
             self.store.delete(piece.location, &piece.name).await?;
             catalog::remove(self.platform.sql(), &piece).map_err(from_sql_error)?;
@@ -80,18 +82,19 @@ impl<P: ObjectPlatform> Storage<'_, P> {
     }
 }
 
-/// The state of the cleaning in memory. Losing it only repeats some work.
+/// The in-memory state of file garbage collection. Losing it only causes some work to be repeated.
 #[derive(Debug, Default)]
 pub(super) struct Cleaning {
     search: Search,
-    /// No step begins before this time. While one runs, that is never.
+    /// The earliest time at which the next step may start. `u64::MAX` while a step is running.
     not_before_ms: Cell<u64>,
 }
 
 impl Cleaning {
-    /// Sets the alarm for the next step, if any work is left. Call it after every write.
+    /// Sets the alarm for the next garbage collection step, if there is any work left. Call this after every
+    /// write.
     pub(super) fn arm<P: ObjectPlatform>(&self, storage: &Storage<'_, P>) {
-        // After an error, the step reports the failure and waits.
+        // On a database error, schedule a step anyway: it will report the failure and back off.
         if let Some(due_ms) = storage.next_due_ms().unwrap_or(Some(0)) {
             let now_ms = storage.now_ms();
             let earliest_ms = self
@@ -102,7 +105,7 @@ impl Cleaning {
         }
     }
 
-    /// Runs one step, if one is due, and sets the alarm for the next.
+    /// Runs one garbage collection step if one is due, and sets the alarm for the next.
     pub(super) async fn run<P: ObjectPlatform>(&self, storage: &Storage<'_, P>) {
         let now_ms = storage.now_ms();
         let due_ms = storage.next_due_ms().unwrap_or(Some(0));
@@ -113,7 +116,8 @@ impl Cleaning {
             let failure = self.step(storage).await.err().map(|status| status.message);
             self.not_before_ms
                 .set(failure.as_ref().map_or(0, |_| storage.now_ms() + RETRY_MS));
-            // The text only informs the operator, so an error may be ignored.
+            // The failure message is only for the operator's information, so a failure to store it can be
+            // ignored.
             let _ = storage.platform.sql().execute(
                 "UPDATE archive SET failure = ?1 WHERE failure != ?1",
                 &[failure.unwrap_or_default().into()],

@@ -1,8 +1,11 @@
-//! Records which pieces make which file. A piece is a row of the archive's table `segment`, and has three states:
+//! Maps each file to the pieces that store its contents. A piece is a row in the archive's `segment` table,
+//! and is in one of three states:
 //!
-//! 1. *Open*: it is listed with a time for its deletion, before its first byte is written. So no crash leaves it behind.
-//! 2. *Used*: one transaction has made all pieces of an upload a file. So no reader sees a part of one.
-//! 3. *Closed*: it waits for its deletion, and no file can use it any more.
+//! 1. *Open*: the piece is recorded with a deletion time before its first byte is written, so a crash cannot
+//!    orphan it.
+//! 2. *Used*: the piece belongs to a file. All the pieces of an upload become used in one transaction, so
+//!    readers never see a partial file.
+//! 3. *Closed*: the piece is awaiting deletion, and can no longer become part of a file.
 
 use conclave_sql::{Sql, SqlError, Value};
 
@@ -12,13 +15,14 @@ use crate::archive::{
     store::Location,
 };
 
-/// `expires_ms` is NULL for a file that stays for ever.
+/// The table of stored files. `expires_ms` is NULL for a file that never expires.
 pub(super) const TABLE: &str =
     "CREATE TABLE file (digest BLOB PRIMARY KEY, length INTEGER NOT NULL, expires_ms INTEGER) WITHOUT ROWID";
 pub(super) const EXPIRY_INDEX: &str =
     "CREATE INDEX file_by_expiry ON file (expires_ms) WHERE expires_ms IS NOT NULL";
 
-// A piece is a row of the archive's table, with three more columns. A used piece has its file's digest, and its first byte's offset.
+// Pieces are rows in the archive's `segment` table, extended with three columns. For a piece that belongs to
+// a file, `digest` identifies the file and `start` is the piece's offset in it.
 pub(super) const PIECE_IS_OPEN: &str = "ALTER TABLE segment ADD COLUMN is_open INTEGER NOT NULL DEFAULT 0";
 pub(super) const PIECE_DIGEST: &str = "ALTER TABLE segment ADD COLUMN digest BLOB";
 pub(super) const PIECE_START: &str = "ALTER TABLE segment ADD COLUMN start INTEGER";
@@ -28,10 +32,11 @@ pub(super) const PIECE_INDEX: &str =
 const USE: &str = "UPDATE segment SET is_open = 0, is_used = 1, due_ms = NULL, digest = ?, start = ? \
      WHERE name = ? AND is_open RETURNING bytes";
 
-/// Why pieces did not become a file.
+/// The reason uploaded pieces could not be committed as a file.
 #[derive(Debug)]
 pub(super) enum AddError {
-    /// A piece is no longer open: the upload took too long, or a restore came in between.
+    /// One of the pieces is no longer open, because the upload took too long or the deployment was restored
+    /// in the meantime.
     PieceIsGone,
     Storage(SqlError),
 }
@@ -42,13 +47,14 @@ impl From<SqlError> for AddError {
     }
 }
 
-/// The files of one database at one moment.
+/// A view of the file index in one database, with a fixed current time for computing expiry.
 pub(super) struct FileIndex<'a, S> {
     sql: &'a S,
     now_ms: u64,
-    /// When a file that is uploaded now expires.
+    /// The expiry time for a file uploaded now, or `None` if files never expire.
     expires_ms: Option<u64>,
-    /// When the pieces of a file that is removed now are deleted. A backup that began earlier may still need them.
+    /// The time at which to delete the pieces of a file removed now. Deletion is delayed because a backup in
+    /// progress may still need them.
     deletion_ms: u64,
 }
 
@@ -63,7 +69,8 @@ impl<'a, S: Sql> FileIndex<'a, S> {
         }
     }
 
-    /// Lists an open piece. Call it before the piece is written.
+    /// Records a new piece as open, which means that it is deleted later unless it becomes part of a file.
+    /// Call this before writing the piece.
     pub(super) fn open(&self, location: Location, name: &str, bytes: u64) -> Result<(), SqlError> {
         self.sql.transaction(|| {
             let id = catalog::add(self.sql, location, name, bytes, self.now_ms + ABANDONED_MS)?;
@@ -72,7 +79,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
         })
     }
 
-    /// Closes the pieces that are still open, and makes their deletion due.
+    /// Closes those of the named pieces that are still open, and schedules them for immediate deletion.
     pub(super) fn close(&self, names: &[String]) -> Result<(), SqlError> {
         let statement = "UPDATE segment SET is_open = 0, due_ms = ? WHERE name = ? AND is_open";
         names.iter().try_for_each(|name| {
@@ -81,14 +88,15 @@ impl<'a, S: Sql> FileIndex<'a, S> {
         })
     }
 
-    /// Makes open pieces a file. If another upload or an earlier call has stored the file, keeps that one.
+    /// Commits the open pieces in `names` as a file. If another upload or an earlier call has already stored
+    /// the file, keeps and renews that copy instead.
     pub(super) fn add(&self, digest: &[u8], names: &[String]) -> Result<(), AddError> {
         self.sql.transaction(|| {
             if self.length_of(digest)?.is_some() {
                 self.renew(digest)?;
                 return Ok(self.close(names)?);
             }
-            // The file may have expired only just now.
+            // Remove any copy of the file that has expired but has not been garbage collected yet.
             self.remove(digest)?;
             let mut length = 0;
             for name in names {
@@ -101,13 +109,14 @@ impl<'a, S: Sql> FileIndex<'a, S> {
         })
     }
 
-    /// Keeps a stored file as long as if it were uploaded now. Never shortens its time: SQLite's `max` is NULL with a NULL.
+    /// Extends a stored file's expiry as if it had just been uploaded. Never shortens it, even for a file
+    /// that never expires, because SQLite's `max` returns NULL if either argument is NULL.
     pub(super) fn renew(&self, digest: &[u8]) -> Result<(), SqlError> {
         let statement = "UPDATE file SET expires_ms = max(expires_ms, ?) WHERE digest = ?";
         self.sql.execute(statement, &[self.expiry()?, digest.into()])
     }
 
-    /// The length of a file that has not expired.
+    /// Returns the length of a file, or `None` if it does not exist or has expired.
     pub(super) fn length_of(&self, digest: &[u8]) -> Result<Option<u64>, SqlError> {
         let statement = "SELECT length FROM file WHERE digest = ? AND (expires_ms IS NULL OR expires_ms > ?)";
         let rows = self
@@ -116,7 +125,8 @@ impl<'a, S: Sql> FileIndex<'a, S> {
         rows.first().map(|row| row.unsigned(0)).transpose()
     }
 
-    /// The piece with the byte at `offset` of a file, and that byte's offset in the piece.
+    /// Returns the piece that contains the byte at `offset` in a file, along with that byte's offset within
+    /// the piece.
     pub(super) fn piece_at(&self, digest: &[u8], offset: u64) -> Result<Option<(Segment, u64)>, SqlError> {
         let statement = format!(
             "SELECT {}, ?2 - start FROM segment WHERE digest = ?1 AND start <= ?2 AND ?2 < start + bytes \
@@ -131,7 +141,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
             .transpose()
     }
 
-    /// Removes a file and closes its pieces. Returns whether there was one.
+    /// Removes a file and schedules its pieces for deletion. Returns whether the file existed.
     pub(super) fn remove(&self, digest: &[u8]) -> Result<bool, SqlError> {
         let close =
             "UPDATE segment SET is_used = 0, digest = NULL, start = NULL, due_ms = ? WHERE digest = ?";
@@ -151,7 +161,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
             .try_for_each(|row| self.remove(&row.blob(0)?).map(drop))
     }
 
-    /// When the next file expires.
+    /// Returns the earliest expiry time of any stored file.
     pub(super) fn next_expiry_ms(&self) -> Result<Option<u64>, SqlError> {
         let statement =
             "SELECT expires_ms FROM file WHERE expires_ms IS NOT NULL ORDER BY expires_ms LIMIT 1";
@@ -159,7 +169,8 @@ impl<'a, S: Sql> FileIndex<'a, S> {
         rows.first().map(|row| row.unsigned(0)).transpose()
     }
 
-    /// Closes and returns a piece whose deletion is due. If it is not deleted, it is due again at `retry_ms`.
+    /// Closes and returns one piece that is due for deletion. If the caller fails to delete the piece, it
+    /// becomes due again at `retry_ms`.
     pub(super) fn take_due(&self, retry_ms: u64) -> Result<Option<Segment>, SqlError> {
         self.sql.transaction(|| {
             let due = catalog::take_due(self.sql, self.now_ms, retry_ms)?;

@@ -1,13 +1,14 @@
-//! Stores files for clients, which encrypt them first (ATCH; docs/decisions/0064-files.md).
+//! Stores files that clients have encrypted (ATCH; docs/decisions/0064-files.md).
 //!
-//! One object, `files`, lists them. Their bytes are *pieces* of at most 1 MiB, which it keeps as the segments of an
-//! [archive](crate::archive): in the bucket, or else in volumes. A backup copies them like a shard's segments.
+//! A single object, `files`, keeps the index of all files. File contents are split into *pieces* of at most 1
+//! MiB, which are stored as the segments of an [archive](crate::archive): in the bucket if there is one, and
+//! otherwise in volumes. Backups copy them just like a shard's segments.
 //!
-//! - `backend::files`: the Worker's part, which hashes an upload and serves a download. Start there;
+//! - `backend::files`: the Worker's side, which hashes uploads and serves downloads. Start there;
 //! - `program`: the object's methods; `calls`: their messages;
-//! - `tickets`: the uploads that were allowed; `budget`: what each caller may still upload;
-//! - `index`: which pieces make which file; `cleaning`: deletes what has expired;
-//! - `address`: where the files are served.
+//! - `tickets`: the authorised uploads; `budget`: how much each caller may still upload;
+//! - `index`: maps files to their pieces; `cleaning`: deletes expired data;
+//! - `address`: the URLs at which files are served.
 
 mod address;
 mod budget;
@@ -23,13 +24,15 @@ use conclave_proto::xmtp::backend::v1::AttachmentsConfiguration;
 use crate::budgets::MIB;
 pub use address::{BaseUrl, BaseUrlError, Digest};
 
-/// The longest file, in bytes: 25 MiB and the tag of AES-GCM. The gateway holds a whole request in memory.
+/// The maximum file size, in bytes: 25 MiB plus the AES-GCM tag. The gateway buffers each request entirely in
+/// memory.
 pub const FILE_BYTES_MAX: u32 = (25 << 20) + 16;
 
-/// The request header that allows a `PUT`. Its value comes from `CreateUpload`.
+/// The request header that authorises an upload's `PUT`. Its value is the ticket returned by `CreateUpload`.
 pub const TICKET_HEADER: &str = "conclave-upload";
 
-/// The headers of every download. Anybody can upload a script, and the pages of this origin hold keys.
+/// The response headers of every download. They stop browsers from running the file, because anyone can
+/// upload a script and pages on this origin hold keys.
 pub const DOWNLOAD_HEADERS: [(&str, &str); 4] = [
     ("content-type", "application/octet-stream"),
     ("x-content-type-options", "nosniff"),
@@ -42,15 +45,15 @@ pub const DOWNLOAD_HEADERS: [(&str, &str); 4] = [
 pub struct FileSettings {
     /// Whether files can be uploaded and downloaded. Stored files expire either way.
     pub is_enabled: bool,
-    /// Where clients find the files. If the operator sets none, the transport derives it from each request.
+    /// The base URL at which clients access files. If unset, the transport derives it from each request.
     pub base_url: Option<BaseUrl>,
-    /// The longest file, in bytes, from 1 to [`FILE_BYTES_MAX`].
+    /// The maximum file size, in bytes, from 1 to [`FILE_BYTES_MAX`].
     pub max_bytes: u32,
-    /// How long a file is served after its latest upload, in seconds. 0 means for ever.
+    /// How long a file is served after it was last uploaded, in seconds. 0 means that files never expire.
     pub retention_seconds: u32,
-    /// How much one caller may upload in a day, in MiB. At least 1.
+    /// The daily upload budget of each caller, in MiB. At least 1.
     pub budget_mib: u32,
-    /// The size of all files at which uploads are refused, in MiB. At least 1.
+    /// The total size of stored files at which further uploads are rejected, in MiB. At least 1.
     pub capacity_mib: u32,
 }
 
@@ -68,7 +71,8 @@ impl Default for FileSettings {
 }
 
 impl FileSettings {
-    /// The published offer (ATCH-001). `None` if files are off.
+    /// Returns the attachment configuration that is advertised to clients (ATCH-001), or `None` if files are
+    /// disabled.
     pub(crate) fn to_wire(&self) -> Option<AttachmentsConfiguration> {
         let base_url = self.base_url.as_ref().filter(|_| self.is_enabled)?;
         Some(AttachmentsConfiguration {
@@ -83,7 +87,8 @@ impl FileSettings {
     }
 }
 
-/// The HTTP status of a refused upload or download. 412 tells an uploader that the file is stored (ATCH-025).
+/// Returns the HTTP status for a rejected upload or download. 412 tells an uploader that the file is already
+/// stored (ATCH-025).
 #[must_use]
 pub const fn http_status(refusal: &Status) -> u16 {
     match refusal.code {

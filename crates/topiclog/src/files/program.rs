@@ -1,4 +1,5 @@
-//! The program of the object `files`. Start at `Files::handle`; `calls` describes each method.
+//! The implementation of the `files` object. Start at `Files::handle`; the `calls` module describes each
+//! method.
 
 use std::rc::Rc;
 
@@ -50,9 +51,10 @@ pub(crate) const SCHEMA: Schema = Schema {
     migrations: &[],
 };
 
-/// The bytes of pieces that are being written or read at once. Each is in memory about twice.
+/// The maximum total size of the pieces being written or read concurrently, in bytes. Each piece occupies
+/// about twice its size in memory.
 const TRANSFER_BYTES_MAX: u64 = 9 * MIB;
-/// How long a caller is told to wait for full storage, in milliseconds.
+/// The retry delay reported to a caller when the storage is full, in milliseconds.
 const FULL_DELAY_MS: u64 = 10 * 60 * 1_000;
 
 pub(crate) struct Files<P> {
@@ -77,7 +79,7 @@ impl<P: ObjectPlatform> Files<P> {
         Ok(files)
     }
 
-    /// Runs a method.
+    /// Dispatches a call from the Worker to the method named `method`.
     pub(crate) async fn handle(&self, method: &str, request: Bytes) -> Result<Encoded, Status> {
         let response = match method {
             calls::FIND => return self.find(&decode_request(request)?),
@@ -97,7 +99,7 @@ impl<P: ObjectPlatform> Files<P> {
         response
     }
 
-    /// Runs a command of the operator.
+    /// Runs an operator command.
     pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
         let response = match command {
             Command::LargestCallers { .. } => budget::largest_callers(self.platform.sql()),
@@ -122,7 +124,7 @@ impl<P: ObjectPlatform> Files<P> {
     }
 
     fn create(&self, upload: &Create) -> Result<Encoded, Status> {
-        // A crash between these two writes loses both, or only the ticket.
+        // The charge is written before the ticket, so a crash loses either both or only the ticket.
         self.charge(&upload.payer, upload.length)?;
         let mut random = [0; 16];
         self.platform.random(&mut random);
@@ -142,7 +144,8 @@ impl<P: ObjectPlatform> Files<P> {
             .map_err(from_sql_error)?
             .ok_or_else(|| Status::permission_denied("the upload was not created, or its time is over"))?;
         let stored = index.length_of(digest).map_err(from_sql_error)?;
-        // Otherwise the price of one byte would renew a large file.
+        // The ticket's length must match the stored file's as well. Otherwise a caller could renew a large
+        // file for the price of one byte.
         if [request.length, stored]
             .into_iter()
             .flatten()
@@ -174,7 +177,8 @@ impl<P: ObjectPlatform> Files<P> {
         let bytes = data.len() as u64;
         let _memory = self.acquire(&holder, bytes)?;
         let (location, name) = self.store.choose().await?;
-        // Tickets reserve nothing, or a stranger could fill the storage without sending a byte.
+        // Check the capacity for every piece. Tickets reserve no space, because an attacker could then fill
+        // the storage without sending a byte.
         self.check_room()?;
         self.index()
             .open(location, &name, bytes)
@@ -232,7 +236,7 @@ impl<P: ObjectPlatform> Files<P> {
             .map_err(|delay_ms| rate_limited("file_storage", delay_ms))
     }
 
-    /// Returns how many tenths of the storage are filled, unless it is full.
+    /// Returns how full the storage is, in tenths, or a rate limit error if it is completely full.
     fn check_room(&self) -> Result<u64, Status> {
         match filled_tenths(self.platform.sql(), &self.configuration).map_err(from_sql_error)? {
             10.. => Err(rate_limited("file_capacity", FULL_DELAY_MS)),
@@ -270,13 +274,18 @@ impl<P: ObjectPlatform> Files<P> {
     }
 }
 
-/// Many short files fill the object's own database before they fill the capacity. A shard's capacity fits any object.
+/// Returns how full the file storage is, in tenths of the file capacity or of the database's size limit,
+/// whichever is fuller.
+///
+/// Many small files can fill the object's own database before they reach the file capacity. The database is
+/// measured against a shard's size limit, which suits any object.
 fn filled_tenths(sql: &impl Sql, configuration: &Configuration) -> Result<u64, SqlError> {
     let of_pieces = 10 * Progress::load(sql)?.bytes / configuration.files.capacity_bytes();
     Ok(of_pieces.max(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()))
 }
 
-/// Builds the field `archive` of the object's report. Each piece of advice continues a sentence that names the object.
+/// Builds the `archive` field of the object's status report. Each piece of advice is worded to follow the
+/// object's name.
 pub(crate) fn describe(sql: &impl Sql, configuration: &Configuration) -> Result<serde_json::Value, SqlError> {
     let progress = Progress::load(sql)?;
     let mut advice = Vec::new();

@@ -1,14 +1,16 @@
-//! The uploads that `CreateUpload` has allowed. A *ticket* is a secret that stands for one digest and one length (ATCH-023).
+//! Tracks the uploads that `CreateUpload` has authorised. A *ticket* is a secret that permits uploading a
+//! file with one specific digest and length (ATCH-023).
 //!
-//! It is stored and not signed, because it must be counted: its price covers one `PUT`. A signature could be replayed with
-//! wrong bytes until it expires, and each replay would write pieces for nothing.
+//! Tickets are stored rather than signed because their use must be counted: the charge for a ticket covers
+//! one `PUT`. A signature could be replayed with the wrong contents until it expired, and each replay would
+//! write pieces free of charge.
 
 use conclave_sql::{Sql, SqlError, Value};
 
 use super::calls::Create;
 use crate::archive::catalog::integers;
 
-/// `payer` is empty for nobody. Backups leave out the rows.
+/// The table of upload tickets. `payer` is empty if no one was charged. Backups omit the rows.
 pub(super) const TABLE: &str = "CREATE TABLE ticket (
     secret TEXT PRIMARY KEY,
     digest BLOB NOT NULL,
@@ -20,16 +22,16 @@ pub(super) const TABLE: &str = "CREATE TABLE ticket (
 
 pub(super) const EXPIRY_INDEX: &str = "CREATE INDEX ticket_by_expiry ON ticket (expires_ms)";
 
-/// How long after `CreateUpload` a `PUT` may begin (ATCH-028).
+/// The lifetime of an upload ticket: the `PUT` must start within this time after `CreateUpload` (ATCH-028).
 pub(super) const LIFETIME_SECONDS: u32 = 900;
 const LIFETIME_MS: u64 = LIFETIME_SECONDS as u64 * 1_000;
 
-/// What a valid ticket allows.
+/// The upload that a valid ticket authorises.
 #[derive(Debug)]
 pub(super) struct Allowed {
     pub(super) length: u64,
     pub(super) payer: String,
-    /// Whether an earlier `PUT` has used what was paid.
+    /// Whether an earlier `PUT` has already used the ticket, in which case another upload is charged again.
     pub(super) is_used: bool,
 }
 
@@ -45,7 +47,8 @@ pub(super) fn issue(sql: &impl Sql, secret: &str, upload: &Create, now_ms: u64) 
     sql.execute(statement, &values)
 }
 
-/// `None` if the ticket is unknown, has expired, or is for another file.
+/// Looks up the upload that the ticket `secret` authorises. Returns `None` if the ticket is unknown, has
+/// expired, or is for a different file.
 pub(super) fn find(
     sql: &impl Sql,
     secret: &str,
@@ -70,7 +73,8 @@ pub(super) fn mark_used(sql: &impl Sql, secret: &str) -> Result<(), SqlError> {
     sql.execute("UPDATE ticket SET is_used = 1 WHERE secret = ?", &[secret.into()])
 }
 
-/// When to call [`prune`]. It waits for one more lifetime, so that one alarm deletes many tickets.
+/// Returns when [`prune`] should next be called: one full ticket lifetime after the earliest expiry, so that
+/// a single alarm deletes many tickets.
 pub(super) fn next_due_ms(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
     let rows = sql.query("SELECT expires_ms FROM ticket ORDER BY expires_ms LIMIT 1", &[])?;
     rows.first()

@@ -1,8 +1,10 @@
-//! An object's part in a backup: pause and take a snapshot, resume, serve the pages, and discard the snapshot.
+//! An object's side of a backup: take a snapshot and pause, resume, serve the pages, and discard the
+//! snapshot.
 //!
-//! The Worker resumes the objects only after all of them have paused. So no snapshot contains an effect of a write that
-//! another snapshot lacks. Together they are a state that a crash of all objects at one moment could leave, and the usual
-//! recovery finishes the publishes that were under way.
+//! The Worker resumes the objects only after all of them have paused, so no snapshot contains the effect of a
+//! write that is missing from another snapshot. Together, the snapshots form a state that a simultaneous
+//! crash of all objects could have left, and normal crash recovery completes the publishes that were in
+//! flight.
 
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage};
@@ -22,17 +24,19 @@ use crate::{
     status::from_sql_error,
 };
 
-/// How long a snapshot is kept if nobody ends the backup, in milliseconds.
+/// How long a snapshot is kept if its backup is never ended, in milliseconds.
 pub const SNAPSHOT_LIFETIME_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// How long an object stays paused if nobody resumes it, in milliseconds. More shards take longer to reach.
+/// Returns how long an object stays paused for a backup if it is never resumed, in milliseconds. The timeout
+/// grows with the shard count, because more shards take longer to reach.
 #[must_use]
 pub const fn pause_ms_max(shard_count: u32) -> u32 {
     3_000 + 10 * shard_count
 }
 
 impl<P: ObjectPlatform> Host<P> {
-    /// Takes a snapshot and pauses the program. Replaces an earlier backup, which may have been abandoned.
+    /// Takes a snapshot for the backup `id` and pauses the program. Replaces any earlier backup, which may
+    /// have been abandoned.
     pub(super) fn pause(&self, id: &str, shards: u32) -> Result<(), Status> {
         let running = self.running()?;
         let sql = self.platform.sql();
@@ -52,7 +56,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Resumes the program. Fails if a restart or the time limit ended the pause early, which spoils the snapshot.
+    /// Resumes the program after the pause for the backup `id`. Fails if a restart or the timeout ended the
+    /// pause early, which invalidates the snapshot.
     pub(super) fn resume(&self, id: &str) -> Result<(), Status> {
         let job = self.backup_of(id)?;
         if job.phase == Phase::Paused {
@@ -72,7 +77,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Reads one page of the snapshot, with its checksum and the cursor of the next page.
+    /// Reads one page of the backup's snapshot, and returns it with its checksum and the cursor for the next
+    /// page.
     pub(super) async fn read_page(&self, id: &str, cursor: &[u8]) -> Result<Body, Status> {
         let job = self.backup_of(id)?;
         let sql = self.platform.sql();
@@ -139,7 +145,7 @@ fn no_backup() -> Status {
     Status::aborted("the backup has expired, or another backup or a restore has replaced it")
 }
 
-/// The SHA-256 of a page, in hexadecimal.
+/// Returns the SHA-256 of an encoded backup page, in hexadecimal.
 pub(super) fn checksum(page: &[u8]) -> String {
     hex::encode(Sha256::digest(page))
 }

@@ -1,10 +1,12 @@
-//! Reads the shadows of a [snapshot](super::snapshot) as a log of changes, page by page. Start at `ChangeLog::page`.
+//! Reads the shadow tables of a [snapshot](super::snapshot) as a change log, one page at a time. Start at
+//! `ChangeLog::page`.
 //!
-//! A shadow has one *mark* for each changed key. A page *claims* some marks by setting their `_existed` to 2. The triggers ignore a
-//! claimed mark, so a later change gets a new one. A repeated page has the same keys, and whichever copy of it arrives, a newer
-//! value of any row still has its mark.
+//! A shadow table contains one entry, called a *mark*, for each changed key. A page *claims* a batch of marks
+//! by setting their `_existed` to 2. The triggers ignore claimed marks, so a later change to the same key
+//! creates a new mark. A resent page therefore has the same keys, and whichever copy of it arrives, any row
+//! that has changed since still has a mark.
 //!
-//! A claim destroys the snapshot, so read that to its end first.
+//! Claiming marks destroys the snapshot, so read the whole snapshot first.
 
 use conclave_proto::conclave::internal::v1::backup_page::Rows;
 use conclave_sql::{Sql, SqlError};
@@ -15,18 +17,18 @@ use super::{
     tables::{Table, list, quote},
 };
 
-/// One page of the log.
+/// One page of the change log.
 #[derive(Default)]
 pub(super) struct Changes {
-    /// The present values of changed rows.
+    /// The current values of the changed rows.
     pub(super) rows: Vec<Rows>,
     /// The keys of deleted rows.
     pub(super) deleted: Vec<Rows>,
-    /// How many rows and keys those are.
+    /// The total number of changed rows and deleted keys in the page.
     pub(super) count: u64,
 }
 
-/// The changes of some tables since their snapshot.
+/// The log of changes made to a set of tables since their snapshot was taken.
 pub(super) struct ChangeLog<'a, S> {
     sql: &'a S,
     tables: Vec<Table>,
@@ -43,7 +45,9 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
         })
     }
 
-    /// Reads the changes of the claimed marks. If there are none, it first claims the next. An empty page ends the log.
+    /// Returns the current page of changes: those whose marks (log entries) are claimed but not yet
+    /// acknowledged. If there are none, claims the next batch first. An empty page means that the log is
+    /// exhausted.
     pub(super) fn page(&self) -> Result<Changes, SqlError> {
         if self.count_marks("_existed = 2")? == 0 {
             self.claim()?;
@@ -75,7 +79,8 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
         Ok(changes)
     }
 
-    /// Deletes the claimed marks, once their page has arrived. Call it in a transaction.
+    /// Removes the current page's entries from the log, once the page has been delivered. Must be called in a
+    /// transaction.
     pub(super) fn acknowledge(&self) -> Result<(), SqlError> {
         self.tables.iter().try_for_each(|table| {
             let statement = format!("DELETE FROM {} WHERE _existed = 2", shadow(table));
@@ -83,7 +88,8 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
         })
     }
 
-    /// Whether the unclaimed marks leave room in one page. Reads at most a page of them.
+    /// Returns whether the log entries that no page has claimed yet fit in one page with space to spare.
+    /// Reads at most one page's worth of them.
     pub(super) fn fits_one_page(&self) -> Result<bool, SqlError> {
         let mut room = self.page_room;
         for table in &self.tables {
@@ -92,7 +98,7 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
         Ok(!room.is_full())
     }
 
-    /// Counts the unclaimed marks, which reads all of them.
+    /// Counts the log entries that no page has claimed yet. This scans all of them.
     pub(super) fn count(&self) -> Result<u64, SqlError> {
         self.count_marks("_existed < 2")
     }
@@ -122,7 +128,8 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
         })
     }
 
-    /// How many of the table's unclaimed marks fit into `room`. A mark's old values count too, because a claim rewrites them.
+    /// Returns how many of the table's unclaimed log entries fit in `room`, and deducts them from it. The old
+    /// row stored in an entry also counts, because claiming the entry rewrites it.
     fn fit(&self, table: &Table, room: &mut Room) -> Result<u32, SqlError> {
         let statement = format!(
             "SELECT max({old}, {new}) FROM {shadow} AS mark LEFT JOIN {name} AS live ON {same_key} \

@@ -1,7 +1,8 @@
-//! Copies a parent's rows to its children in a [reshard](crate::reshard): first its snapshot, and then what has changed since.
+//! Copies a parent shard's rows to its children during a [reshard](crate::reshard): first a snapshot, then
+//! the changes made since.
 //!
-//! Pages are numbered, and the parent moves on only when all children have one. After a failure it sends the same keys again, so a
-//! child writes each number once.
+//! Pages are numbered, and the parent moves on only when every child has received the current page. After a
+//! failure it resends the same keys, so a child only needs to write each page number once.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -26,19 +27,20 @@ use crate::{
     status::from_sql_error,
 };
 
-/// What one child gets of a page.
+/// The part of a page that is sent to one child shard.
 #[derive(Message)]
 struct Share {
     #[prost(message, required, tag = "1")]
     page: BackupPage,
-    /// The keys of deleted rows. A key does not always show who has its row, so every child gets all of them.
+    /// The keys of deleted rows. A key does not always reveal which shard owns the row, so every child
+    /// receives all of them.
     #[prost(message, repeated, tag = "2")]
     deleted: Vec<Rows>,
 }
 
 impl<P: ObjectPlatform> Host<P> {
     pub(super) fn take_snapshot(&self, plan: &Plan) -> Result<(), Status> {
-        // Creates or migrates the tables.
+        // Open the program first, which creates or migrates the tables.
         self.open()?;
         let stage = Stage::Sending {
             cursor: Vec::new(),
@@ -53,7 +55,7 @@ impl<P: ObjectPlatform> Host<P> {
         })
     }
 
-    /// Sends the snapshot's page at `cursor`.
+    /// Sends the snapshot page at `cursor` to the child shards, and records the progress.
     pub(super) async fn send_snapshot(&self, plan: &Plan, cursor: &[u8], bytes: u64) -> Result<(), Status> {
         self.check_page_source()?;
         let sql = self.platform.sql();
@@ -78,7 +80,8 @@ impl<P: ObjectPlatform> Host<P> {
         self.enter(plan, stage, &|| Ok(()))
     }
 
-    /// Sends a page of changes, and enters the stage that `next` makes of the progress. Returns false if no change was left.
+    /// Sends one page of changes to the child shards, then enters the stage that `next` builds from the
+    /// updated progress. Returns `false` if there were no changes left to send.
     pub(super) async fn send_changes(
         &self,
         plan: &Plan,
@@ -107,7 +110,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(true)
     }
 
-    /// Writes a child's share of the page after the first `written`. Ignores an earlier page.
+    /// Writes a page that this child shard has received from its parent. `written` is the number of pages
+    /// written so far. Ignores a duplicate of an earlier page, and fails if a page was skipped.
     pub(super) fn receive(&self, plan: &Plan, written: u64, data: Bytes) -> Result<(), Status> {
         let Share { page, deleted } = decode_request(data)?;
         if page.number < written {
@@ -125,7 +129,8 @@ impl<P: ObjectPlatform> Host<P> {
         })
     }
 
-    /// Gives each child its share. Returns false if another step has changed the stage meanwhile, such as a repeat of this one.
+    /// Sends each child shard its part of `page`. Returns `false` if a concurrent step, such as a retry of
+    /// this one, has changed the stage in the meantime.
     async fn send_page(&self, plan: &Plan, page: &BackupPage, deleted: &[Rows]) -> Result<bool, Status> {
         let before = self.stage(plan)?;
         let parts = split::split(self.platform.sql(), page, plan, self.index()).map_err(from_sql_error)?;
@@ -148,7 +153,9 @@ impl<P: ObjectPlatform> Host<P> {
         Room::new(self.configuration.reshard_page_rows)
     }
 
-    /// A child knows a repeated page by its number. So the release that cuts the pages, the tables and their past must stay.
+    /// Returns a fingerprint of what determines the contents of each page: the server version, the schema and
+    /// the latest storage restore. It must not change during a reshard, because a child recognises a resent
+    /// page by its number alone.
     fn page_source(&self) -> Result<String, Status> {
         let schema = tables::schema_hash(self.platform.sql()).map_err(from_sql_error)?;
         Ok(format!(
@@ -166,7 +173,8 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    /// Removes the triggers, and makes every later page of this reshard fail.
+    /// Invalidates the reshard's copy: drops the snapshot and its triggers, and makes every later attempt to
+    /// send a page fail.
     pub(super) fn spoil_copy(&self) -> Result<(), Status> {
         let job = Job {
             source: String::new(),
@@ -176,7 +184,7 @@ impl<P: ObjectPlatform> Host<P> {
     }
 }
 
-/// The backlog after a page with `sent` changes.
+/// Returns the updated backlog after sending a page with `sent` changes.
 fn measure(log: &ChangeLog<'_, impl Sql>, before: Backlog, sent: u64) -> Result<Backlog, SqlError> {
     match log.fits_one_page()? {
         true => Ok(Backlog::Short),

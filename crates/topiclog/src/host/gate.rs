@@ -1,7 +1,9 @@
-//! An output gate between an object's program and its platform, with which the host can pause or stop the program.
+//! An output gate between an object's program and its platform, which lets the host pause or stop the
+//! program.
 //!
-//! A paused program may still write, but nothing leaves it: no answer, call or stream message. To everybody else it looks
-//! like an object with a slow disk. A stopped program is never polled again, as after a crash.
+//! A paused program can still write to storage, but its responses, calls and stream messages are held back.
+//! From the outside it looks like an object with a slow disk. A stopped program is never polled again, as if
+//! it had crashed.
 
 use std::{
     cell::{Cell, RefCell},
@@ -17,12 +19,12 @@ use conclave_limits::Pool;
 
 use crate::platform::{CallError, ObjectName, ObjectPlatform, Platform, Post, SocketId};
 
-/// The most bytes of requests that wait during one pause.
+/// The maximum total size of the requests that can queue up during one pause, in bytes.
 const WAITING_BYTES_MAX: usize = 16 << 20;
-/// The memory of a waiting call, apart from its request, in bytes.
+/// The memory overhead of a queued call, excluding its request, in bytes.
 const CALL_BYTES: usize = 4 << 10;
 
-/// Wakes all its listeners when it is dropped.
+/// A one-shot signal that wakes all its listeners when it is dropped.
 struct Signal {
     _sender: oneshot::Sender<()>,
     dropped: Shared<oneshot::Receiver<()>>,
@@ -47,11 +49,12 @@ struct State {
     running: RefCell<Option<Signal>>,
     pause: RefCell<Option<Signal>>,
     waiting_bytes: Cell<usize>,
-    /// Messages sent during a pause. Only work that began before the pause can add to them.
+    /// Stream messages held back during a pause. Only work that started before the pause can add to them.
     unsent: RefCell<Vec<(Vec<SocketId>, Vec<u8>)>>,
 }
 
-/// The platform of one run of a program.
+/// A platform wrapper that lets the host pause or stop an object's program. A new gate is created each time
+/// the program is opened.
 #[derive(Clone)]
 pub(super) struct Gate<P> {
     platform: P,
@@ -78,7 +81,7 @@ impl<P: ObjectPlatform> Gate<P> {
         });
     }
 
-    /// Ends the pause. Returns whether there was one.
+    /// Ends the pause and sends the stream messages that were held back. Returns whether the gate was paused.
     pub(super) fn resume(&self) -> bool {
         for (sockets, message) in self.state.unsent.take() {
             self.platform.send_to_all(&sockets, &message);
@@ -87,12 +90,13 @@ impl<P: ObjectPlatform> Gate<P> {
         self.state.pause.take().is_some()
     }
 
-    /// Drops all work of the program.
+    /// Stops the program by cancelling all its pending work.
     pub(super) fn stop(&self) {
         self.state.running.take();
     }
 
-    /// Runs the work for a request of `bytes`. It neither starts nor returns during a pause.
+    /// Runs `work` for a request of size `bytes`. While the gate is paused, the work does not start and its
+    /// result is not returned.
     pub(super) async fn serve<T>(
         &self,
         bytes: usize,
@@ -118,7 +122,7 @@ impl<P: ObjectPlatform> Gate<P> {
             .ok_or_else(|| Status::unavailable("the operator stopped the object; the call may have run"))
     }
 
-    /// Runs `work`, but drops it as soon as the program is stopped.
+    /// Runs `work` to completion, or cancels it and returns `None` as soon as the program is stopped.
     pub(super) async fn unless_stopped<T>(&self, work: impl Future<Output = T> + Unpin) -> Option<T> {
         match select(Signal::listen(&self.state.running)?, work).await {
             Either::Left(_) => None,
@@ -198,7 +202,7 @@ impl<P: ObjectPlatform> ObjectPlatform for Gate<P> {
     }
 
     async fn sync(&self) -> Result<(), CallError> {
-        // Stops the commit loop, so that its pushes do not pile up.
+        // Block the shard's commit loop during a pause, so that its pushes do not pile up.
         self.wait_while_paused().await;
         self.platform.sync().await
     }

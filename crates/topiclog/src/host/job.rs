@@ -1,4 +1,4 @@
-//! The stored progress of an object's latest backup, restore or reshard.
+//! The persisted progress of an object's latest backup, restore or reshard.
 
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql, SqlError};
@@ -10,44 +10,51 @@ use crate::{
     shard::Access,
 };
 
-/// Not part of any schema, because a restore replaces those tables and this table must outlive it.
+/// The table that stores the current job. It is not part of any program's schema, because a restore replaces
+/// those tables and this one must survive it.
 const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS maintenance (id INTEGER PRIMARY KEY CHECK (id = 1), job BLOB NOT NULL)";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Phase {
-    /// The job is over. Its id stays, so that a repeated call cannot start it again.
+    /// The job has ended. Its id is kept so that a retried call cannot restart it.
     #[default]
     Over,
-    /// A snapshot exists, but the other objects may not have taken theirs.
+    /// The object has taken its backup snapshot and paused, but the other objects may not have taken theirs
+    /// yet.
     Paused,
-    /// The snapshot matches those of the other objects.
+    /// The backup snapshot is consistent with those of the other objects, and its pages can be read.
     Readable,
-    /// The program is stopped, and pages of a backup are expected.
+    /// The program is stopped, and the object is receiving the pages of a backup.
     Restoring,
-    /// All pages have arrived. The program stays stopped until the other objects have theirs.
+    /// All pages of the backup have arrived. The program stays stopped until the other objects have received
+    /// theirs.
     Restored,
-    /// Only the object that starts last: all objects have passed the check, and those with these names must start first.
+    /// Every restored object has passed its check, and the named objects must be started before this one.
+    /// Only the object that starts last enters this phase.
     Starting(Vec<String>),
-    /// The object takes part in a reshard.
+    /// The object is taking part in a reshard.
     Resharding(Reshard),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Job {
-    /// The id of a backup or a reshard. For a restore, the new Router instance.
+    /// The id of the backup or reshard. For a restore, this is the id of the new Router instance.
     pub(super) id: String,
     pub(super) phase: Phase,
-    /// For a snapshot, what its pages depend on. For a restore, the id of its backup.
+    /// For a backup or reshard, a fingerprint of what the snapshot's pages depend on, such as the schema. For
+    /// a restore, the id of the backup being restored.
     pub(super) source: String,
-    /// When the command's lease expires and the object takes over, in milliseconds since the Unix epoch. `Host::advance` sets it.
+    /// The time at which the operator command's lease expires and the object takes over the job, in
+    /// milliseconds since the Unix epoch. Set by `Host::advance`.
     pub(super) expires_ms: u64,
-    /// How many pages were restored.
+    /// The number of pages restored so far.
     pub(super) pages: u64,
-    /// For a restore, what was in use before it. All zero for any other job, and once it is over.
+    /// For a restore, the highest sequence id and shard count that were in use before it. All zero for other
+    /// jobs, and once the restore has ended.
     #[serde(default)]
     pub(super) high_water: HighWater,
-    /// For a restore, the shard count of its backup.
+    /// For a restore, the shard count of the backup being restored.
     pub(super) shard_count: u32,
 }
 
@@ -105,22 +112,23 @@ impl Job {
         }
     }
 
-    /// Whether the program must not run.
+    /// Returns whether the program must stay stopped, because the object is being restored or is a new object
+    /// in a reshard.
     pub(super) fn is_stopped(&self) -> bool {
         self.is_restore() || self.reshard().is_some_and(|reshard| reshard.stage.is_stopped())
     }
 
-    /// Whether the program serves while a reshard copies its rows.
+    /// Returns whether a reshard is copying this shard's rows while it continues to serve.
     pub(super) fn is_copied(&self) -> bool {
         self.reshard().is_some_and(|reshard| reshard.stage.is_copied())
     }
 
-    /// Whether the program may serve only reads.
+    /// Returns whether a reshard has restricted the program to serving reads.
     pub(super) fn is_frozen(&self) -> bool {
         self.reshard().is_some_and(|reshard| reshard.stage.is_frozen())
     }
 
-    /// What a shard may do during this job.
+    /// Returns the level of access that a shard has to its data during this job.
     pub(super) fn access(&self) -> Access {
         if self.is_frozen() {
             Access::Frozen
@@ -131,7 +139,8 @@ impl Job {
         }
     }
 
-    /// No other job may replace a reshard, because its objects could then never finish it.
+    /// Fails if a reshard is in progress. No other job may replace a reshard, because the objects involved
+    /// could then never finish it.
     pub(super) fn check_no_reshard(&self) -> Result<(), Status> {
         self.reshard().map_or(Ok(()), |reshard| {
             Err(reshard::unfinished(&reshard.plan, &reshard.stage))

@@ -1,4 +1,5 @@
-//! Tells the operator's commands how many shards the deployment has, even while shard 0 is damaged or being restored.
+//! Tells the operator's commands how many shards the deployment has, even while shard 0 is damaged or being
+//! restored.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -12,26 +13,28 @@ use crate::{
     reshard::{self, Reshard},
 };
 
-/// The method of shard 0 that returns a [`Layout`].
+/// The name of the method on shard 0 that returns a [`Layout`].
 pub(super) const LAYOUT_METHOD: &str = "layout";
 
-/// How long shard 0 may take to answer, in milliseconds.
+/// The timeout for the layout call to shard 0, in milliseconds.
 const DEADLINE_MS: u32 = 4_000;
 
 #[derive(prost::Message)]
 pub(crate) struct Layout {
     #[prost(uint32, tag = "1")]
     pub(crate) shard_count: u32,
-    /// How many shards an unfinished restore stops, which can be more than its backup has. 0 if there is none.
+    /// The number of shards stopped by an unfinished restore, which can exceed the backup's shard count. 0 if
+    /// no restore is in progress.
     #[prost(uint32, tag = "2")]
     pub(crate) stopped_shard_count: u32,
-    /// Shard 0's part in an unfinished reshard, as JSON. Empty if there is none.
+    /// Shard 0's state in an unfinished reshard, as JSON. Empty if no reshard is in progress.
     #[prost(bytes = "bytes", tag = "3")]
     reshard: Bytes,
 }
 
 impl Layout {
-    /// Asks shard 0. Commands cannot rely on *moved*, because they also run on stopped objects.
+    /// Fetches the layout from shard 0. Operator commands cannot learn the shard count from *moved* errors as
+    /// other calls do, because they also run on stopped objects.
     pub(crate) async fn fetch(platform: &impl Platform) -> Result<Self, Status> {
         let answer = platform.call(ObjectName::Shard(0), LAYOUT_METHOD, Vec::new(), DEADLINE_MS);
         answer::decode_message(answer::decode(answer.await?).result?)
@@ -42,7 +45,8 @@ impl Layout {
         (!self.reshard.is_empty()).then(decode).transpose()
     }
 
-    /// Refuses a command that must wait for the end of a reshard.
+    /// Returns the layout unchanged, or an error if a reshard is in progress. Used by commands that cannot
+    /// run during a reshard.
     pub(crate) fn without_reshard(self) -> Result<Self, Status> {
         self.reshard()?.map_or(Ok(self), |reshard| {
             Err(reshard::unfinished(&reshard.plan, &reshard.stage))
@@ -53,7 +57,8 @@ impl Layout {
 impl<P: ObjectPlatform> Host<P> {
     pub(super) fn layout(&self) -> Result<Layout, Status> {
         let job = self.job()?;
-        // A restore deletes the record before it writes the backup's.
+        // During a restore, take the count from the job, because the deployment record is deleted before the
+        // backup's copy is written.
         let restoring = job.is_restore().then_some(job.shard_count);
         let shard_count = restoring
             .or_else(|| self.shard_count())
@@ -67,7 +72,8 @@ impl<P: ObjectPlatform> Host<P> {
         })
     }
 
-    /// The count in this object's deployment record. `None` if it has none, or is damaged.
+    /// Returns the shard count in this object's deployment record, or `None` if the record is missing or
+    /// unreadable.
     pub(super) fn shard_count(&self) -> Option<u32> {
         Some(deployment_record::load(self.platform.sql()).ok()??.shard_count)
     }

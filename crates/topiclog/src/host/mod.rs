@@ -1,13 +1,16 @@
-//! Runs one object's *program*: a shard, the Sequencer, the Dispatcher, the Registry, the files or a volume. The host backs up and restores
-//! the object's database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
+//! Hosts the *program* of one object, which is the logic of a shard, the Sequencer, the Dispatcher, the
+//! Registry, the file store or a volume. The host backs up and restores the object's database, so the
+//! programs need no code of their own for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
-//! - `backup`, `restore`, `reshard`: the steps that the Worker asks for. Start here;
-//! - `job`: their stored progress; `takeover`: ends a job whose command has died;
+//! - `backup`, `restore`, `reshard`: the steps that the Worker requests. Start here;
+//! - `job`: the persisted progress of those operations; `takeover`: finishes or aborts a job whose operator
+//!   command has died;
 //! - `layout`: the shard count that they work with;
-//! - `segments`: copies a shard's archive; `pieces`: joins a page that arrives in several requests;
-//! - `copying`: sends a shard's rows to its children in a reshard; `changes`: the log of what it must send again;
+//! - `segments`: copies a shard's archive; `pieces`: reassembles a page that arrives in several requests;
+//! - `copying`: sends a shard's rows to its children in a reshard; `changes`: the log of rows that must be
+//!   sent again;
 //! - `gate`: pauses and stops the program;
-//! - `snapshot`, `pages`, `tables`: copy any database in pieces while it is in use.
+//! - `snapshot`, `pages`, `tables`: copy any database page by page while it is in use.
 
 mod backup;
 mod changes;
@@ -54,13 +57,16 @@ pub(crate) use pages::PAGE_ROWS;
 use pieces::Pieces;
 pub use takeover::{FINISH_AFTER_MS, GIVE_UP_AFTER_MS};
 
-/// An open Registry: takes a method and its request, and returns the response.
+/// The request handler of an opened Registry. Takes a method name and an encoded request, and returns the
+/// encoded response.
 pub type RegistryProgram = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
 
-/// Opens the Registry on an object's database. The Registry's rules are in another crate.
+/// A function that opens the Registry on an object's database. It is injected because the Registry is
+/// implemented in another crate.
 pub type OpenRegistry<P> = fn(&P) -> Result<RegistryProgram, Status>;
 
-/// The failure of [`OpenRegistry`] in a deployment that has lost its data. The Worker then refuses every publish with it.
+/// Returns the error that [`OpenRegistry`] fails with when the deployment has lost its data. The Worker then
+/// rejects every publish with the same error.
 #[must_use]
 pub fn data_lost() -> Status {
     Status::unavailable("the deployment has no data, and waits for a restore")
@@ -80,22 +86,24 @@ struct Running<P: ObjectPlatform> {
     gate: Gate<P>,
 }
 
-/// Receives all events of one object.
+/// The entry point for all of one object's events (calls, stream messages and alarms). Handles backups,
+/// restores and reshards itself, and forwards everything else to the object's program.
 pub struct Host<P: ObjectPlatform> {
     platform: P,
     name: ObjectName,
     configuration: Rc<Configuration>,
     open_registry: OpenRegistry<P>,
-    /// Only a shard and the object of the files have one.
+    /// The store for archived segments. Only shards and the `files` object have one.
     archive: Option<Store<P>>,
-    /// A cache of the stored job.
+    /// The cached copy of the persisted backup, restore or reshard job, or `None` until it has been loaded.
     job: RefCell<Option<Job>>,
     pieces: RefCell<Pieces>,
     running: RefCell<Option<Rc<Running<P>>>>,
 }
 
 impl<P: ObjectPlatform> Host<P> {
-    /// Creates the host of the object `name`. The first event opens the program; after a failure, the next tries again.
+    /// Creates the host for the object `name`. The object's program is opened on the first event, and if that
+    /// fails, on the next one.
     pub fn new(
         platform: P,
         name: ObjectName,
@@ -126,15 +134,15 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    /// Opens the program now, unless it is open.
+    /// Opens the object's program now, unless it is already open.
     ///
     /// # Errors
-    /// The storage cannot be opened, or a restore or reshard has stopped the program.
+    /// Fails if the storage cannot be opened, or if a restore or reshard has stopped the program.
     pub fn open(&self) -> Result<(), Status> {
         self.running().map(drop)
     }
 
-    /// Runs a method called by [`crate::platform::Platform::call`].
+    /// Handles a call that arrives through [`crate::platform::Platform::call`].
     pub async fn call(&self, method: &str, request: Bytes) -> Answered<Encoded> {
         let answered = self.dispatch(method, request).await;
         answered.unwrap_or_else(|status| Err(status).into())
@@ -149,10 +157,11 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    /// Handles a message from a stream. Closes the stream if the shard cannot serve it. Returns the failure of a publish,
-    /// for the log.
+    /// Handles a message from a stream, and closes the stream if the shard cannot serve it. If the message
+    /// was a publish that failed, returns the error so that it can be logged.
     ///
-    /// A publish can take long, so the platform must not wait for one message before it delivers the next.
+    /// A publish can take a long time, so the platform must not wait for one message to be handled before
+    /// delivering the next.
     pub async fn message(&self, socket: SocketId, message: Bytes) -> Option<Status> {
         let running = self.running();
         if let Err(refusal) = &running
@@ -187,16 +196,19 @@ impl<P: ObjectPlatform> Host<P> {
     /// Handles the alarm.
     ///
     /// # Errors
-    /// The storage cannot be opened, or another object has failed in a job that this one has taken over. The platform should log
-    /// the failure, and retry the alarm.
+    /// Fails if the storage cannot be opened, or if another object fails during a restore or reshard that
+    /// this object has taken over from the operator's command. The platform should log the error and retry
+    /// the alarm.
     pub async fn alarm(&self) -> Result<(), Status> {
-        // Both run at once, so that a failing object in a takeover cannot delay the program's own work.
+        // Run both concurrently, so that an object that fails during a takeover cannot delay the program's
+        // own work.
         let (takeover, program) = join(self.take_over_if_due(), self.program_alarm()).await;
         program.and(takeover)
     }
 
     async fn program_alarm(&self) -> Result<(), Status> {
-        // A frozen shard must not compact its archive: its children will need the segments that it has now.
+        // A shard that is frozen for a reshard must not compact its archive, because its children will need
+        // its current segments.
         if self.job()?.is_stopped() || self.job()?.is_frozen() {
             return Ok(());
         }
@@ -213,9 +225,10 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Runs the host's own methods, and passes all others to the program.
+    /// Handles the host's own methods (layout, inspect, backup, restore and reshard), and forwards all others
+    /// to the program.
     async fn dispatch(&self, method: &str, request: Bytes) -> Result<Answered<Encoded>, Status> {
-        // Expected: after a failed write the call is still served, and the next call tries again.
+        // Expected: if the write fails, this call can still be served, and the next call retries the write.
         let _ = self.limit_lease();
         if method == layout::LAYOUT_METHOD {
             return Ok(Ok(Encoded::of(&self.layout()?)).into());
@@ -258,7 +271,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(to_answer(response))
     }
 
-    /// `command` is the parsed form of `method` and `request`, if they are a command.
+    /// Forwards a call to the object's program. If the call is an operator command, `command` is the parsed
+    /// form of `method` and `request`.
     async fn call_program(
         &self,
         method: &str,
@@ -304,7 +318,8 @@ impl<P: ObjectPlatform> Host<P> {
         let mut fields =
             json!({ "name": self.name.to_string(), "state": state, "bytes": bytes, "error": error });
         match job.reshard() {
-            // It cannot be continued: `reshard` would begin a new one.
+            // An aborted reshard cannot be resumed (`reshard` would start a new one), so its target is not
+            // reported.
             Some(reshard) if reshard.stage == Stage::Revoked => fields["isAbortingReshard"] = true.into(),
             Some(reshard) => fields["reshardTo"] = reshard.plan.to.into(),
             None => {}
@@ -335,11 +350,13 @@ impl<P: ObjectPlatform> Host<P> {
             ));
         }
         if let Some(reshard) = job.reshard().filter(|reshard| reshard.stage.is_stopped()) {
-            // A Worker may guess the new count already, and must find the old shards throughout the copy.
+            // Redirect to the old shard count. A Worker may already be configured with the new count, but
+            // must keep using the old shards throughout the copy.
             return Err(moved::to(reshard.plan.from));
         }
         let running = Rc::new(match self.open_program() {
-            // The triggers of a snapshot can block a migration. Serving matters more than a backup or a reshard.
+            // A snapshot's triggers can block a migration. Serving matters more than a backup or a reshard,
+            // so drop the snapshot and retry.
             Err(_) if job.is_backup() => self.discard_snapshot().and_then(|()| self.open_program())?,
             Err(_) if job.is_copied() => self.spoil_copy().and_then(|()| self.open_program())?,
             opened => opened?,
@@ -370,7 +387,7 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(Running { program, gate })
     }
 
-    /// Ends the program's run as a crash would, and closes its streams.
+    /// Stops the program abruptly, as a crash would, and closes its streams.
     fn halt(&self) {
         if let Some(running) = self.running.take() {
             running.gate.stop();
@@ -383,7 +400,7 @@ impl<P: ObjectPlatform> Host<P> {
     fn job(&self) -> Result<Job, Status> {
         let job = match self.job.take() {
             Some(job) => job,
-            // The alarm may be missing, because the platform has given up on it.
+            // Set the takeover alarm again on load, because the platform may have given up retrying it.
             None => Job::load(self.platform.sql())
                 .inspect(|job| self.arm_takeover(job))
                 .map_err(from_sql_error)?,
@@ -392,7 +409,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(job)
     }
 
-    /// Runs `change` and stores `job`, in one transaction. Renews the command's lease on the job.
+    /// Runs `change` and persists `job` in one transaction. Also renews the operator command's lease on the
+    /// job.
     fn advance(&self, job: Job, change: &dyn Fn() -> Result<(), SqlError>) -> Result<(), Status> {
         let job = self.with_new_lease(job);
         let sql = self.platform.sql();

@@ -10,9 +10,10 @@ use super::{
     tables::{self, Column, Table, list, quote},
 };
 
-/// A page ends with the row that makes its values reach this size, in bytes.
+/// The target size of a page's values, in bytes. The row that reaches this size is the last in the page.
 const PAGE_BYTES: u64 = 1 << 20;
-/// The most rows in a page. Limits how long a page keeps the object from serving calls.
+/// The maximum number of rows in a page. Bounds how long processing one page blocks the object from serving
+/// calls.
 pub(crate) const PAGE_ROWS: u32 = 1_000;
 
 /// Reads the page at `cursor` from the snapshot of the tables `names`, and moves the cursor to the next page.
@@ -53,7 +54,7 @@ pub(super) fn read(
     Ok(page)
 }
 
-/// The space that is left in a page.
+/// The remaining capacity of a page, in rows and bytes.
 #[derive(Clone, Copy)]
 pub(super) struct Room {
     rows: u32,
@@ -61,7 +62,7 @@ pub(super) struct Room {
 }
 
 impl Room {
-    /// An empty page for at most `rows` rows.
+    /// Returns the capacity of an empty page that holds up to `rows` rows.
     pub(super) const fn new(rows: u32) -> Self {
         Self {
             rows,
@@ -69,7 +70,7 @@ impl Room {
         }
     }
 
-    /// The most rows that may still fit.
+    /// Returns the maximum number of rows that may still fit in the page.
     pub(super) const fn rows(self) -> u32 {
         if self.bytes == 0 { 0 } else { self.rows }
     }
@@ -78,7 +79,8 @@ impl Room {
         self.rows() == 0
     }
 
-    /// Takes space for as many of `rows` as fit, and returns their number. Each has its size in `column`, in bytes.
+    /// Reserves space for as many of `rows` as fit, and returns how many did. `column` is the index of the
+    /// column that holds each row's size in bytes.
     pub(super) fn take(&mut self, rows: &[Row], column: usize) -> Result<u32, SqlError> {
         let before = self.rows;
         for row in rows {
@@ -92,7 +94,8 @@ impl Room {
     }
 }
 
-/// Reads the rows that fit. Their lengths are read first, which loads no large value.
+/// Reads as many snapshot rows after the key `after` as fit in `room`. Queries the row sizes first, to avoid
+/// loading large values that would not fit.
 fn read_rows(sql: &impl Sql, table: &Table, after: &[Value], room: &mut Room) -> Result<Vec<Row>, SqlError> {
     let select = |expressions: &str, limit| {
         sql.query(
@@ -105,7 +108,8 @@ fn read_rows(sql: &impl Sql, table: &Table, after: &[Value], room: &mut Room) ->
     select(&list("", &table.columns), count)
 }
 
-/// Writes a page. The first page drops all tables of the program. Call it in a transaction.
+/// Writes a page to the database. Writing the first page drops all of the program's existing tables. Must be
+/// called in a transaction.
 pub(super) fn write(sql: &impl Sql, page: &BackupPage) -> Result<(), SqlError> {
     if page.number == 0 {
         tables::drop_all(sql)?;
@@ -116,21 +120,23 @@ pub(super) fn write(sql: &impl Sql, page: &BackupPage) -> Result<(), SqlError> {
             .try_for_each(|statement| sql.execute(statement, &[]))
     };
     run(&page.tables)?;
-    // A deleted envelope can return under a new id, and that row can arrive before the deletion of the old one.
+    // Replace on conflict: a deleted envelope can be republished under a new id, and the new row can arrive
+    // before the old row's deletion.
     for_each_row(sql, &page.rows, |table, columns, values| {
         format!("INSERT OR REPLACE INTO {table} ({columns}) VALUES ({values})")
     })?;
     run(&page.triggers)
 }
 
-/// Deletes the rows that have these keys, if there are any.
+/// Deletes the rows with the given keys, if they exist.
 pub(super) fn delete(sql: &impl Sql, keys: &[Rows]) -> Result<(), SqlError> {
     for_each_row(sql, keys, |table, columns, values| {
         format!("DELETE FROM {table} WHERE ({columns}) = ({values})")
     })
 }
 
-/// Runs a statement for each row. `statement` gets the table's name, the columns' names, and the parameters for the values.
+/// Executes an SQL statement for each row in `all`. `statement` builds the SQL from the table name, the
+/// column list and the placeholders for the values.
 fn for_each_row(
     sql: &impl Sql,
     all: &[Rows],
@@ -150,7 +156,8 @@ fn for_each_row(
     Ok(())
 }
 
-/// Converts `rows`, which have the values of `columns`, for a page. `None` if there are none.
+/// Converts `rows`, whose values correspond to `columns`, to the wire format of a page. Returns `None` if
+/// `rows` is empty.
 pub(super) fn to_rows(table: &Table, columns: &[Column], rows: Vec<Row>) -> Option<Rows> {
     (!rows.is_empty()).then(|| Rows {
         table: table.name.clone(),

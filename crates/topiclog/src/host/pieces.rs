@@ -1,21 +1,25 @@
-//! Joins the pieces of a backup's page, for an operator behind a proxy that limits the size of a request.
+//! Reassembles a backup page that is uploaded in several pieces, for operators behind a proxy that limits
+//! request sizes.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 
 use crate::command::{REQUEST_BYTES_MAX, invalid};
 
-/// The start of one page. It is kept in memory only: after a restart, the operator sends the page again.
+/// The part of a backup page that has been received so far. It is kept only in memory, so after a restart the
+/// operator's command must resend the page.
 #[derive(Debug, Default)]
 pub(super) struct Pieces {
     bytes: Vec<u8>,
 }
 
 impl Pieces {
-    /// Puts `piece` at `offset`, and drops what was after it. So offset 0 begins a new page, and a repeat changes nothing.
+    /// Writes `piece` at `offset`, discarding everything previously stored from that offset on. Offset 0
+    /// therefore starts a new page, and a retry is idempotent.
     ///
     /// # Errors
-    /// UNAVAILABLE if earlier pieces are missing. INVALID_ARGUMENT if the page would exceed [`REQUEST_BYTES_MAX`].
+    /// UNAVAILABLE if earlier pieces are missing. INVALID_ARGUMENT if the page would exceed
+    /// [`REQUEST_BYTES_MAX`].
     pub(super) fn put(&mut self, offset: usize, piece: &[u8]) -> Result<(), Status> {
         if offset.saturating_add(piece.len()) > REQUEST_BYTES_MAX {
             return Err(invalid("offset", &"no page is that long"));
@@ -28,10 +32,10 @@ impl Pieces {
         Ok(())
     }
 
-    /// Returns the joined page, and frees the memory.
+    /// Consumes the buffer and returns the reassembled page.
     ///
     /// # Errors
-    /// UNAVAILABLE unless the page has the checksum `sha256`.
+    /// UNAVAILABLE if the page does not match the checksum `sha256`.
     pub(super) fn finish(self, sha256: &str) -> Result<Bytes, Status> {
         if super::backup::checksum(&self.bytes) != sha256 {
             return Err(lost());

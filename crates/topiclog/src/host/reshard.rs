@@ -1,6 +1,8 @@
-//! An object's part in a [reshard](crate::reshard): runs one step, and stores the stage that it leads to. Start at `Host::reshard`.
+//! An object's side of a [reshard](crate::reshard): runs one step and persists the resulting stage. Start at
+//! `Host::reshard`.
 //!
-//! `copying` moves the rows. A parent gives none away before its switch, so until then the operator can give up.
+//! The `copying` module transfers the rows. A parent shard keeps all its rows until it switches to the new
+//! shard count, so the operator can abort until then.
 
 use std::{pin::pin, rc::Rc};
 
@@ -28,14 +30,16 @@ use crate::{
 };
 
 impl<P: ObjectPlatform> Host<P> {
-    /// Runs a step. A step that the object has passed changes nothing.
+    /// Runs one reshard step on this object. Repeating a step that the object has already completed has no
+    /// effect.
     pub(super) async fn reshard(&self, request: Bytes) -> Result<Body, Status> {
         let (Request { plan, step }, data) = reshard::decode(Body::decode(request)?)?;
         let plan = &plan;
         let sql = self.platform.sql();
         let stage = self.stage(plan)?;
-        // Also for a step that changes nothing: shard 0 may have sent its rows long before the others. But in the pause only
-        // progress counts, so that a command which keeps failing cannot prolong it.
+        // Renew the lease even if the step changes nothing, because shard 0 may finish sending its rows long
+        // before the other shards. While writes are paused, only progress renews it, so that a command that
+        // keeps failing cannot prolong the pause.
         if stage.as_ref().is_some_and(|stage| !stage.is_frozen()) {
             self.renew_lease()?;
         }
@@ -78,7 +82,8 @@ impl<P: ObjectPlatform> Host<P> {
             _ => return Err(ended()),
         }
         let stage = self.stage(plan)?;
-        // All other objects store these two values, so a failed read must fail the step.
+        // Every other object stores shard 0's high-water mark and deployment record, so a failure to read
+        // them must fail the step.
         let (mark, record) = match (self.name, step) {
             (ObjectName::Shard(0), Step::Switch { .. }) => (
                 allocator::stored_mark(sql).map_err(from_sql_error)?,
@@ -94,7 +99,7 @@ impl<P: ObjectPlatform> Host<P> {
         record.ok_or_else(ended)
     }
 
-    /// Stops a new object. An old one goes on serving.
+    /// Adds this object to the reshard. A new object is stopped, while an existing one continues to serve.
     async fn join(&self, plan: &Plan) -> Result<(), Status> {
         let job = self.job()?;
         job.check_no_reshard()?;
@@ -103,7 +108,8 @@ impl<P: ObjectPlatform> Host<P> {
                 "a backup or a restore has not finished; wait for it, or run `abort-backup`",
             ));
         }
-        // A late call must not freeze a deployment that has moved on, or overwrite a shard that serves.
+        // A delayed `Join` must not freeze a deployment that has since moved on, or overwrite a shard that is
+        // serving.
         let is_old = plan.is_old(self.name);
         if job.id == plan.id
             || self
@@ -127,7 +133,7 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Restarts the program frozen, which ends the publishes under way as a crash does.
+    /// Restarts the program in read-only mode, which interrupts in-flight publishes just as a crash would.
     fn freeze(&self, plan: &Plan, progress: CatchUp) -> Result<(), Status> {
         self.enter(plan, Stage::Frozen(progress), &|| Ok(()))?;
         self.halt();
@@ -149,7 +155,8 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    /// Stores the new deployment record, and restarts the program. That closes the streams, which know the old count.
+    /// Switches this object to the new shard count: stores the new deployment record and restarts the
+    /// program. The restart closes the streams, which were routed by the old count.
     fn switch(&self, plan: &Plan, record: Bytes, mark: u64) -> Result<(), Status> {
         let sql = self.platform.sql();
         let record: DeploymentRecord = match self.name {
@@ -157,7 +164,8 @@ impl<P: ObjectPlatform> Host<P> {
             _ => decode_request(record)?,
         };
         if self.job()?.is_stopped() {
-            // Creates the Sequencer's tables, and migrates a shard's after an upgrade.
+            // Open the program briefly to create the Sequencer's tables, or to migrate a new shard's tables
+            // after an upgrade.
             self.open_program()?.gate.stop();
         }
         let is_parent = self.name != ObjectName::Sequencer && plan.is_old(self.name);
@@ -177,7 +185,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Deletes nothing yet. Shard 0 takes this step as part of the switch, and gets no rest after it.
+    /// Enters the pruning stage without deleting anything yet, because shard 0 takes this step as part of the
+    /// switch, with no break afterwards to serve clients.
     fn begin_pruning(&self, plan: &Plan) -> Result<(), Status> {
         let cursor = prune::Cursor::default();
         self.enter(plan, Stage::Pruning { cursor, deleted: 0 }, &|| Ok(()))
@@ -205,7 +214,8 @@ impl<P: ObjectPlatform> Host<P> {
         let over = Job::over(&plan.id);
         let sql = self.platform.sql();
         match stage {
-            // The id keeps a late `Join` out. Another job is left alone.
+            // Record the reshard's id so that a delayed `Join` is rejected, unless another job is in
+            // progress.
             None if self.job()?.phase == Phase::Over => self.advance(over, &|| Ok(())),
             None => Ok(()),
             Some(Stage::Pruned { .. } | Stage::Revoked) => self.advance(over, &|| Ok(())),
@@ -215,7 +225,7 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    /// Makes an old object serve as it did before the reshard, and stores `job`.
+    /// Rolls an existing object back to serving as it did before the reshard, and persists `job`.
     fn give_up(&self, job: Job) -> Result<(), Status> {
         let was_frozen = self.job()?.is_frozen();
         self.advance(job, &|| snapshot::discard(self.platform.sql()))?;
@@ -225,7 +235,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Whether publishes still wait for other objects to switch. Shard 0 begins to prune only when all have.
+    /// Returns whether this is shard 0 and publishes are still waiting for other objects to switch to the new
+    /// shard count. Shard 0 starts pruning only once all of them have switched.
     pub(super) fn is_switching(&self, job: &Job) -> bool {
         self.name == ObjectName::Shard(0)
             && job
@@ -233,20 +244,22 @@ impl<P: ObjectPlatform> Host<P> {
                 .is_some_and(|reshard| reshard.stage == Stage::Switched)
     }
 
-    /// Lets the next event open the program again. The alarm resumes the work that has rested.
+    /// Stops the program so that the next event reopens it, and sets an immediate alarm to resume any
+    /// suspended background work.
     fn restart(&self) {
         self.halt();
         self.platform.set_alarm(self.now_ms());
     }
 
-    /// `None` if the object has not joined this reshard, or has left it.
+    /// Returns this object's stage in the reshard `plan`, or `None` if it has not joined that reshard or has
+    /// already left it.
     pub(super) fn stage(&self, plan: &Plan) -> Result<Option<Stage>, Status> {
         let job = self.job()?;
         let own = job.reshard().filter(|reshard| reshard.plan == *plan);
         Ok(own.map(|reshard| reshard.stage.clone()))
     }
 
-    /// Runs `change` and stores `stage`, in one transaction.
+    /// Runs `change` and persists the new reshard `stage` in one transaction.
     pub(super) fn enter(
         &self,
         plan: &Plan,
@@ -268,7 +281,8 @@ impl<P: ObjectPlatform> Host<P> {
     }
 }
 
-/// UNAVAILABLE, because the next call finds out what has become of the reshard.
+/// Returns the error for a step of a reshard that has already ended. The code is UNAVAILABLE, because a retry
+/// will discover the reshard's outcome.
 fn ended() -> Status {
     Status::unavailable("this step belongs to a reshard that has ended")
 }

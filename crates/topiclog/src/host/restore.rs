@@ -1,7 +1,7 @@
-//! An object's part in a restore: stop, take the pages, check the result, and start.
+//! An object's side of a restore: stop, receive the pages, check the result, and start again.
 //!
-//! The object stays stopped across restarts. The Worker sends no page before all objects have stopped, and starts no
-//! object before all have passed the check. So callers never see old and restored data together.
+//! The object stays stopped across restarts. The Worker sends no pages until all objects have stopped, and
+//! starts no object until all have passed the check, so callers never see a mix of old and restored data.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -23,13 +23,15 @@ use crate::{
     sequencer::allocator,
 };
 
-/// How long another object may take to start, in milliseconds.
+/// The timeout for the call that starts another restored object, in milliseconds.
 const START_DEADLINE_MS: u32 = 30_000;
 
 impl<P: ObjectPlatform> Host<P> {
-    /// Stops the program and closes its streams. Replaces an unfinished restore. Deletes no data yet.
+    /// Stops the program and closes its streams in preparation for the restore `id`, replacing any unfinished
+    /// restore. No data is deleted yet.
     ///
-    /// Stores and returns the higher of `known` and this object's own marks. A repeated call can only raise them.
+    /// Persists and returns the maximum of `known` and this object's own high-water marks. Repeating the call
+    /// can only raise them.
     pub(super) fn stop(
         &self,
         id: &str,
@@ -40,7 +42,7 @@ impl<P: ObjectPlatform> Host<P> {
         let previous = self.job()?;
         let sql = self.platform.sql();
         previous.check_no_reshard()?;
-        // Expected: an empty or damaged object has neither value, and must still be restored.
+        // Expected: an empty or damaged object has neither value, but must still be restorable.
         let own = HighWater {
             sequence_id: allocator::stored_mark(sql).unwrap_or(0),
             shard_count: self.shard_count().unwrap_or(0),
@@ -69,13 +71,14 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(high_water.to_body())
     }
 
-    /// Keeps a piece of the next page.
+    /// Buffers one piece of the next backup page, for a page that is uploaded in several requests.
     pub(super) fn keep_piece(&self, id: &str, offset: u32, piece: &[u8]) -> Result<(), Status> {
         self.restore_of(id)?;
         self.pieces.borrow_mut().put(offset as usize, piece)
     }
 
-    /// Writes the next page, which came in pieces if `page` is empty. A repeated page changes nothing.
+    /// Writes the next page of the backup being restored. If `page` is empty, uses the pieces buffered by
+    /// `keep_piece`. A duplicate page is ignored.
     pub(super) async fn write_page(&self, id: &str, sha256: &str, page: &Bytes) -> Result<(), Status> {
         let job = self.restore_of(id)?;
         let sql = self.platform.sql();
@@ -103,7 +106,7 @@ impl<P: ObjectPlatform> Host<P> {
             ));
         }
         let segment = self.put_segment(&page).await?;
-        // A repeat of this call, or another restore, may have come in between.
+        // A retry of this call, or another restore, may have run while the segment was being written.
         if self.restore_of(id)?.pages != job.pages {
             return Ok(());
         }
@@ -135,9 +138,11 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Checks that all pages have arrived and that the program opens. Opening also migrates the tables of an older backup.
+    /// Checks that all pages of the backup have arrived and that the program opens. Opening also migrates the
+    /// tables of an older backup.
     ///
-    /// A surplus object gets no pages, and is emptied here. Without a deployment record, it answers *moved* until a reshard needs it.
+    /// A surplus object (one that the backup's shard count does not need) receives no pages and is emptied
+    /// here. With no deployment record, it responds with *moved* until a reshard needs it.
     pub(super) fn check_restored(&self, id: &str) -> Result<(), Status> {
         let job = self.restore_of(id)?;
         match job.phase {
@@ -153,7 +158,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Starts the objects named `others`, and then this one. It stores their names first, so that its alarm can finish the work.
+    /// Finishes a restore by starting the objects named in `others`, and then this one. Their names are
+    /// persisted first, so that the alarm can finish the work if the call is interrupted.
     pub(super) async fn start_after(&self, id: &str, others: &[String]) -> Result<(), Status> {
         let job = self.restore_of(id)?;
         if job.phase == Phase::Restored && !others.is_empty() {
@@ -178,7 +184,7 @@ impl<P: ObjectPlatform> Host<P> {
         started.await.map(drop)
     }
 
-    /// Lets the program serve again.
+    /// Ends the restore `id` on this object, so that its program can serve again.
     fn start(&self, id: &str) -> Result<(), Status> {
         let job = self.restore_of(id)?;
         if matches!(job.phase, Phase::Restored | Phase::Starting(_)) {
@@ -193,7 +199,8 @@ impl<P: ObjectPlatform> Host<P> {
                     None => Ok(()),
                 },
             )?;
-            // A backup has no alarms. This one finishes the publishes that were under way, and schedules retention.
+            // Backups do not include alarms. Set one to complete the publishes that were in flight and to
+            // schedule retention.
             self.platform.set_alarm(self.now_ms());
         }
         Ok(())

@@ -1,7 +1,8 @@
-//! Adds a shard's archive, or the pieces of the files, to a backup: after the tables, one page for each segment that the snapshot uses.
+//! Adds a shard's archive, or the pieces of uploaded files, to a backup. The tables are followed by one page
+//! for each segment that the snapshot uses.
 //!
-//! Archive objects are not backed up themselves. So a backup is the same with and without a bucket, and a restore puts
-//! each segment where the deployment would put a new one.
+//! Archive objects are not backed up themselves, so a backup looks the same with or without a bucket, and a
+//! restore writes each segment wherever the deployment would put a new one.
 
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage, SegmentRange, backup_page};
@@ -18,7 +19,7 @@ use crate::{
 };
 
 impl<P: ObjectPlatform> Host<P> {
-    /// Continues a backup that has no more tables with the next segment, if there is one.
+    /// Continues a backup with the next archive segment, if all tables have been read and a segment remains.
     pub(super) async fn add_segment(
         &self,
         page: &mut BackupPage,
@@ -32,7 +33,8 @@ impl<P: ObjectPlatform> Host<P> {
         };
         page.is_last = false;
         page.triggers.clear();
-        // Rows and a segment together could be too long for a request.
+        // Add the segment only to a page without rows, because the two together could exceed the request size
+        // limit.
         if page.rows.is_empty() {
             let whole = SegmentRange {
                 name: next.name,
@@ -46,7 +48,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Writes the page's segment, if it has one. Returns its id, its location and its new name.
+    /// Writes the page's archive segment to storage, if the page has one. Returns the segment's id, location
+    /// and new name.
     pub(super) async fn put_segment(
         &self,
         page: &BackupPage,

@@ -1,20 +1,22 @@
-//! A copy-on-write snapshot of an object's database. Taking one copies no rows.
+//! A copy-on-write snapshot of an object's database. Taking a snapshot copies no rows.
 //!
-//! Each table gets a *shadow* table and triggers. On the first change of a row, they record its old values, or that it
-//! did not exist. The snapshot is then the unchanged rows of the table plus the old rows in its shadow.
+//! Each table is given a *shadow* table and a set of triggers. When a row first changes, the triggers record
+//! its old values in the shadow, or the fact that it did not exist. The snapshot then consists of the table's
+//! unchanged rows plus the old rows in its shadow.
 //!
-//! | `_existed` | The shadow's entry |
-//! |---|---|
-//! | 0 | is the key of a new row |
-//! | 1 | is an old row |
-//! | 2 | was one of those, and the [log of changes](super::changes) has claimed it |
-//! | 3 | is the snapshot's last key |
+//! The `_existed` column tells what kind of entry a shadow row is:
+//!
+//! - 0: the key of a row inserted after the snapshot;
+//! - 1: the old values of a changed or deleted row;
+//! - 2: an entry of kind 0 or 1 that the [change log](super::changes) has claimed;
+//! - 3: the table's last key at the time of the snapshot.
 
 use conclave_sql::{Sql, SqlError};
 
 use super::tables::{self, Table, list, parameters, quote};
 
-/// Starts recording the changes of the tables `names`. Call it in a transaction.
+/// Takes a snapshot of the tables in `names` by starting to record their changes. Must be called in a
+/// transaction.
 pub(super) fn take(sql: &impl Sql, names: Vec<String>) -> Result<(), SqlError> {
     for name in names {
         for statement in recording(&Table::describe(sql, name)?) {
@@ -24,7 +26,7 @@ pub(super) fn take(sql: &impl Sql, names: Vec<String>) -> Result<(), SqlError> {
     Ok(())
 }
 
-/// Drops all shadows and their triggers. Call it in a transaction.
+/// Discards the snapshot by dropping all shadow tables and their triggers. Must be called in a transaction.
 pub(super) fn discard(sql: &impl Sql) -> Result<(), SqlError> {
     for kind in ["trigger", "table"] {
         let ours =
@@ -36,8 +38,9 @@ pub(super) fn discard(sql: &impl Sql) -> Result<(), SqlError> {
     Ok(())
 }
 
-/// Selects `expressions` from the first `limit` rows of the snapshot, in key order. They must begin with the key. With
-/// `is_continued`, the statement's parameters are the key to start after.
+/// Builds a query that selects `expressions` from the first `limit` rows of the table's snapshot, in key
+/// order. `expressions` must start with the key columns. If `is_continued`, the query takes the key to start
+/// after as its parameters.
 pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit: u32) -> String {
     let key = list("", table.key());
     let shadow = shadow(table);
@@ -46,8 +49,9 @@ pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit
         false => String::new(),
     };
     let old_rows = format!("FROM {shadow} WHERE _existed = 1 {after}");
-    // The search for an unchanged row ends where the old rows alone reach the limit, or else with the snapshot. Otherwise it would
-    // read every row that has been changed or appended since.
+    // Bound the scan for unchanged rows at the key where the old rows alone would fill `limit`, or else at
+    // the snapshot's last key. Without a bound, it would read every row that has been changed or appended
+    // since the snapshot.
     let end = format!(
         "SELECT * FROM (SELECT {key} {old_rows} ORDER BY {key} LIMIT 1 OFFSET {limit}) \
          UNION ALL SELECT {key} FROM {shadow} WHERE _existed = 3 ORDER BY {key} LIMIT 1"
@@ -60,12 +64,13 @@ pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit
     )
 }
 
-/// The quoted name of the table's shadow.
+/// Returns the quoted name of the table's shadow table, which records its changes since the snapshot.
 pub(super) fn shadow(table: &Table) -> String {
     quote(&format!("maintenance_{}", table.name))
 }
 
-/// The condition that the shadow records no change of the key of `row`, except one that the log has claimed.
+/// Builds an SQL condition that is true if the shadow table records no change for the row's key, ignoring
+/// entries that the change log has claimed. `row` is the column prefix, such as `NEW.`.
 fn is_unchanged(table: &Table, row: &str) -> String {
     let key = list("", table.key());
     let of_row = list(row, table.key());
@@ -75,7 +80,7 @@ fn is_unchanged(table: &Table, row: &str) -> String {
     )
 }
 
-/// The statements that create a table's shadow and triggers.
+/// Returns the statements that create a table's shadow table and the triggers that record changes in it.
 fn recording(table: &Table) -> Vec<String> {
     let name = quote(&table.name);
     let shadow = shadow(table);
@@ -109,7 +114,8 @@ fn recording(table: &Table) -> Vec<String> {
             .map(|column| format!("{} DESC", quote(&column.name))),
     );
     vec![
-        // `_existed` leads the key, so that reading the old rows does not scan the marks of new ones.
+        // `_existed` comes first in the primary key, so that reading the old rows does not scan the entries
+        // for new rows.
         format!(
             "CREATE TABLE {shadow} (_existed INTEGER, {}, PRIMARY KEY (_existed, {key})) WITHOUT ROWID",
             definitions.join(", ")
@@ -118,7 +124,8 @@ fn recording(table: &Table) -> Vec<String> {
             "INSERT INTO {shadow} (_existed, {key}) SELECT 3, {key} FROM {name} ORDER BY {} LIMIT 1",
             descending.join(", ")
         ),
-        // INSERT OR REPLACE deletes the old row without firing the trigger for DELETE.
+        // Save the old row before an insert too, because INSERT OR REPLACE deletes it without firing the
+        // DELETE trigger.
         trigger("BEFORE INSERT", &save("NEW.")),
         trigger("AFTER INSERT", &mark_new),
         trigger("BEFORE UPDATE", &save("OLD.")),

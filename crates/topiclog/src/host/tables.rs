@@ -1,13 +1,15 @@
-//! Reads an object's schema from SQLite, so that a backup includes every table unless it is named here.
+//! Reads an object's schema from SQLite, so that a backup automatically includes every table that is not
+//! excluded here.
 
 use conclave_sql::{Sql, SqlError};
 use sha2::{Digest as _, Sha256};
 
-/// Selects the program's schema. The other names belong to SQLite, the runtime and the host.
+/// An SQL condition on `sqlite_master` that matches the program's own schema entries. The excluded names
+/// belong to SQLite, the runtime and the host.
 const OF_PROGRAM: &str = "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' AND name NOT GLOB 'maintenance*'";
 
-/// The tables that count what callers have done. Their rows show addresses, and who writes where. So a backup has these
-/// tables without rows, and a restore gives every caller a full budget.
+/// The tables that track callers' usage. Their rows reveal IP addresses and who writes where, so a backup
+/// includes these tables without their rows, and a restore resets every caller's budget.
 const OF_CALLERS: [&str; 4] = [
     "registration_rate",
     "ticket",
@@ -18,7 +20,7 @@ const OF_CALLERS: [&str; 4] = [
 pub(super) struct Table {
     pub(super) name: String,
     pub(super) columns: Vec<Column>,
-    /// How many of the first columns form the primary key.
+    /// The number of leading entries in `columns` that form the primary key.
     key_length: usize,
 }
 
@@ -55,14 +57,15 @@ impl Table {
         &self.columns[..self.key_length]
     }
 
-    /// An expression for the size of a row, with each column's name after `prefix`. It loads no large value.
+    /// Builds an SQL expression for the size of a row, with `prefix` before each column name. Evaluating it
+    /// does not load large values.
     pub(super) fn row_bytes(&self, prefix: &str) -> String {
         let length = |column: &Column| format!("coalesce(length({prefix}{}), 0)", quote(&column.name));
         self.columns.iter().map(length).collect::<Vec<_>>().join(" + ")
     }
 }
 
-/// The names of the program's tables, in order.
+/// Returns the names of the program's tables, sorted.
 fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
     texts(
         sql,
@@ -70,20 +73,21 @@ fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
     )
 }
 
-/// Drops the program's tables. Call it in a transaction.
+/// Drops all of the program's tables. Must be called in a transaction.
 pub(super) fn drop_all(sql: &impl Sql) -> Result<(), SqlError> {
     let drop = |name: &String| sql.execute(&format!("DROP TABLE {}", quote(name)), &[]);
     names(sql)?.iter().try_for_each(drop)
 }
 
-/// The names of the tables whose rows a backup contains, in order.
+/// Returns the sorted names of the tables whose rows are included in a backup.
 pub(super) fn copied(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
     let mut names = names(sql)?;
     names.retain(|name| !OF_CALLERS.contains(&name.as_str()));
     Ok(names)
 }
 
-/// The statements that create the program's schema entries of one `kind`: `table`, `index` or `trigger`.
+/// Returns the `CREATE` statements for the program's schema entries of one `kind`: `table`, `index` or
+/// `trigger`.
 pub(super) fn statements(sql: &impl Sql, kind: &str) -> Result<Vec<String>, SqlError> {
     texts(
         sql,
@@ -91,7 +95,7 @@ pub(super) fn statements(sql: &impl Sql, kind: &str) -> Result<Vec<String>, SqlE
     )
 }
 
-/// A value that changes with every change of the program's schema.
+/// Returns a hash of the program's schema, for detecting schema changes.
 pub(super) fn schema_hash(sql: &impl Sql) -> Result<String, SqlError> {
     let all = texts(
         sql,
@@ -100,18 +104,18 @@ pub(super) fn schema_hash(sql: &impl Sql) -> Result<String, SqlError> {
     Ok(hex::encode(Sha256::digest(all.join(";"))))
 }
 
-/// Runs a statement that returns one column of text.
+/// Runs a query that selects a single text column, and returns its values.
 pub(super) fn texts(sql: &impl Sql, statement: &str) -> Result<Vec<String>, SqlError> {
     let rows = sql.query(statement, &[])?;
     rows.iter().map(|row| row.text(0).map(str::to_owned)).collect()
 }
 
-/// Quotes a name for use in a statement.
+/// Quotes an identifier for use in an SQL statement.
 pub(super) fn quote(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-/// Writes each column's name after `prefix`, separated by commas.
+/// Returns a comma-separated list of the quoted column names, each preceded by `prefix`.
 pub(super) fn list(prefix: &str, columns: &[Column]) -> String {
     let names = columns
         .iter()
@@ -119,7 +123,7 @@ pub(super) fn list(prefix: &str, columns: &[Column]) -> String {
     names.collect::<Vec<_>>().join(", ")
 }
 
-/// `count` numbered parameters, separated by commas.
+/// Returns a comma-separated list of `count` numbered SQL placeholders, such as `?1, ?2`.
 pub(super) fn parameters(count: usize) -> String {
     (1..=count)
         .map(|number| format!("?{number}"))

@@ -1,7 +1,9 @@
-//! Ends a job whose command has died, so that no deployment waits for a person. Start at `Takeover::of`.
+//! Finishes or aborts a job whose operator command has died, so that the deployment is not left waiting for a
+//! person. Start at `Takeover::of`.
 //!
-//! The operator's command drives a backup, a restore or a reshard, and can die at any point. So it has only a *lease* on the job.
-//! `Host::advance` renews the lease whenever it stores the job. When the lease expires, the object's alarm takes over.
+//! A backup, restore or reshard is driven by the operator's command, which can die at any point, so the
+//! command only holds a *lease* on the job. `Host::advance` renews the lease whenever it persists the job.
+//! When the lease expires, the object's alarm takes over.
 
 use conclave_grpc_web::Status;
 
@@ -14,36 +16,42 @@ use crate::{
     reshard::{Driver, Plan, Reshard, Stage},
 };
 
-/// The lease on a job that clients wait for, or that can only go forward, in milliseconds. It is also the time between two attempts
-/// of the alarm. A takeover from a command that still runs does no harm.
+/// The lease duration for a job that is blocking clients or can no longer be rolled back, in milliseconds.
+/// Once it expires, the object's alarm takes over from the operator's command, and retries at the same
+/// interval. Taking over from a command that is still running is harmless.
 pub const FINISH_AFTER_MS: u64 = 5_000;
 
-/// The lease on a reshard that copies, in milliseconds. Clients lose nothing meanwhile, so the operator has time to continue a copy
-/// that has taken hours. But backups and expiry wait.
+/// The lease duration for a reshard that is still copying, in milliseconds. Once it expires, the reshard is
+/// aborted.
+///
+/// Clients are unaffected in the meantime, so the operator is given time to resume a copy that has taken
+/// hours. Backups and envelope expiry do have to wait.
 pub const GIVE_UP_AFTER_MS: u64 = 60 * 60 * 1_000;
 
-/// What an object does when the lease on its job expires.
+/// The action that an object takes when the operator command's lease on its job expires.
 enum Takeover<'a> {
     DiscardSnapshot,
-    /// Starts these objects, and then itself.
+    /// Start the named objects, and then this one.
     FinishRestore(&'a [String]),
     AbortReshard(&'a Plan),
-    /// The reshard is given up, and some objects may not know it yet.
+    /// Notify the remaining objects of a reshard that has already been aborted.
     FinishAbort(&'a Plan),
-    /// Switches if it can, and otherwise gives up.
+    /// End a reshard's pause on writes by switching to the new shard count, or by aborting if that fails.
     EndPause(&'a Reshard),
     FinishReshard(&'a Reshard),
 }
 
 impl<'a> Takeover<'a> {
-    /// `None` if the object has nothing to do, or cannot do it. Name every phase here, so that a new one needs a decision.
+    /// Returns the action that `object` takes when the lease on `job` expires, or `None` if there is nothing
+    /// it can or needs to do. Keep the match exhaustive, so that adding a phase forces a decision here.
     fn of(object: ObjectName, job: &'a Job) -> Option<Self> {
         match &job.phase {
-            // Only the operator has the pages of a backup, and the old data may be gone.
+            // An unfinished restore cannot be taken over: only the operator has the backup's pages, and the
+            // old data may already be gone.
             Phase::Over | Phase::Restoring | Phase::Restored => None,
             Phase::Paused | Phase::Readable => Some(Self::DiscardSnapshot),
             Phase::Starting(others) => Some(Self::FinishRestore(others)),
-            // Shard 0 decides for all, so no object can give up while another switches.
+            // Shard 0 decides for all objects, so that one cannot abort while another switches.
             Phase::Resharding(_) if object != ObjectName::Shard(0) => None,
             Phase::Resharding(reshard) if reshard.stage.is_switched() => Some(Self::FinishReshard(reshard)),
             Phase::Resharding(reshard) if reshard.stage == Stage::Revoked => {
@@ -66,14 +74,14 @@ impl<'a> Takeover<'a> {
 }
 
 impl<P: ObjectPlatform> Host<P> {
-    /// Returns `job` with a full lease.
+    /// Returns `job` with its lease renewed for the full duration.
     pub(super) fn with_new_lease(&self, job: Job) -> Job {
         let takeover = Takeover::of(self.name, &job);
         let expires_ms = takeover.map_or(0, |takeover| self.now_ms() + takeover.lease_ms());
         Job { expires_ms, ..job }
     }
 
-    /// Renews the lease on the stored job, if it has one.
+    /// Renews the operator command's lease on the persisted job, if the job has a lease.
     pub(super) fn renew_lease(&self) -> Result<(), Status> {
         let job = self.job()?;
         if Takeover::of(self.name, &job).is_some() {
@@ -82,7 +90,7 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Sets the alarm for the end of the lease on `job`, if it has one.
+    /// Sets the alarm for when the lease on `job` expires, if the job has a lease.
     pub(super) fn arm_takeover(&self, job: &Job) {
         if let Some(takeover) = Takeover::of(self.name, job) {
             let now_ms = self.now_ms();
@@ -91,7 +99,8 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    /// Shortens a lease that has grown because the clock went back. Every call and every alarm checks this.
+    /// Shortens a lease that has become too long because the clock jumped backwards. Runs on every call and
+    /// every alarm.
     pub(super) fn limit_lease(&self) -> Result<(), Status> {
         let is_too_long = self.job.borrow().as_ref().is_some_and(|job| {
             Takeover::of(self.name, job)
@@ -103,7 +112,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Does the next part of the job if its lease has expired. Sets the alarm again as long as work may be left.
+    /// Runs the next part of the job if the operator command's lease has expired. Sets the alarm again as
+    /// long as there may be work left.
     pub(super) async fn take_over_if_due(&self) -> Result<(), Status> {
         self.limit_lease()?;
         let job = self.job()?;
@@ -113,7 +123,8 @@ impl<P: ObjectPlatform> Host<P> {
             return Ok(());
         };
         if !job.is_backup() {
-            // This comes before the calls, because the platform gives up on an alarm that keeps failing.
+            // Schedule the retry before calling other objects, because the platform gives up on an alarm that
+            // keeps failing.
             self.platform.set_alarm(self.now_ms() + FINISH_AFTER_MS);
         }
         match takeover {

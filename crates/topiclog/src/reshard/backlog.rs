@@ -1,28 +1,35 @@
-//! Decides when a parent has caught up, and when it never will. Start at `Backlog::after_page`.
+//! Decides when a parent shard has caught up with its changes during a reshard, and when it never will. Start
+//! at `Backlog::after_page`.
 //!
-//! Counting the changes reads all of them. So a parent counts only once in each *round* of pages.
+//! Counting the pending changes scans all of them, so a parent counts only once per *round*, which is a fixed
+//! number of pages.
 
 use serde::{Deserialize, Serialize};
 
-/// The pages of a round. With their rests they take about half a minute, so a short burst of writes spoils only one round.
+/// The number of pages sent in one round, between two counts of the backlog. With the breaks between pages, a
+/// round takes about half a minute, so a short burst of writes affects only one round.
 const ROUND_PAGES: u32 = 100;
-/// After this many rounds without a gain, the operator must decide.
+/// The number of rounds of pages that may fail to shrink the backlog before the shard is considered stuck and
+/// the operator must decide how to proceed.
 const LOST_ROUNDS_MAX: u32 = 3;
-/// A round gains if the backlog shrinks by one in this many of the changes that it has sent.
+/// The threshold for progress: a round of pages must shrink the backlog by at least one change for every
+/// `GAIN_ONE_IN` changes that it sends.
 const GAIN_ONE_IN: u64 = 10;
 
-/// The changed rows that a parent has not sent yet.
+/// The state of a parent shard's backlog during a reshard: the changed rows that it has not sent to its
+/// children yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Backlog {
-    /// They fit into one page, so a pause would be short.
+    /// The remaining changes fit in one page, so pausing publishes to send them would be brief.
     Short,
-    /// They need more pages.
+    /// The remaining changes need more than one page.
     Long(Round),
-    /// They come about as fast as they leave, or faster. The next page begins a new attempt.
+    /// New changes arrive about as fast as they are sent, or faster. Sending another page starts a new
+    /// attempt to catch up.
     Stuck { changes: u64 },
 }
 
-/// The progress since the changes were last counted.
+/// A parent shard's progress since it last counted its backlog of changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Round {
     counted: u64,
@@ -32,7 +39,8 @@ pub(crate) struct Round {
 }
 
 impl Backlog {
-    /// The backlog after a page with `sent` changes, if the rest does not fit into one page. Fails if `count` fails.
+    /// Returns the backlog after sending a page with `sent` changes, given that the remaining changes do not
+    /// fit in one page. Calls `count` to count them when a new round starts, and propagates its error.
     pub(crate) fn after_page<E>(self, sent: u64, count: impl FnOnce() -> Result<u64, E>) -> Result<Self, E> {
         let Self::Long(mut round) = self else {
             return Ok(Self::new_round(count()?, 0));
@@ -50,7 +58,8 @@ impl Backlog {
         })
     }
 
-    /// Estimates how many changes are left, for the operator. It leaves out those since the last count.
+    /// Estimates how many changes are left to send, for reporting to the operator. Changes made since the
+    /// last count are not included.
     pub(crate) const fn changes(self) -> u64 {
         match self {
             Self::Short => 0,
@@ -74,7 +83,8 @@ mod tests {
 
     use super::*;
 
-    /// Whether a parent is ever stuck, if each page has ten changes and its counts give `counts`.
+    /// Returns whether a parent shard ever becomes stuck when each page carries ten changes and successive
+    /// counts of its backlog return `counts`.
     fn gets_stuck(counts: &[u64]) -> bool {
         let mut backlog = Backlog::Short;
         let mut counts = counts.iter();

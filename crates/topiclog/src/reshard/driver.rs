@@ -1,8 +1,9 @@
-//! Orders the steps of a reshard. Start at `Driver::advance`.
+//! Sequences the steps of a reshard. Start at `Driver::advance`.
 //!
-//! A driver remembers nothing. Shard 0 enters and leaves the reshard before and after all others, so its stage says what is
-//! left to do. Its switch is the commit point: before it the reshard can be given up, and after it the reshard can only finish.
-//! The Worker drives for the operator's command, and shard 0 drives when that command has died. Both may do so at once.
+//! The driver is stateless. Shard 0 is the first object to join the reshard and the last to leave, so its
+//! stage determines what remains to be done. Its switch to the new shard count is the commit point: before
+//! that the reshard can be aborted, and afterwards it can only be completed. The Worker runs the driver for
+//! the operator's command, and shard 0 runs it if that command dies. Both may do so concurrently.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -13,31 +14,40 @@ use crate::platform::{ObjectName, Platform};
 
 const FIRST: ObjectName = ObjectName::Shard(0);
 
-/// How often one call of [`Driver::advance`] repeats a step. Each takes a call to every parent, and Cloudflare allows 1,000 calls in
-/// one request.
+/// The maximum number of times that one call to [`Driver::advance`] repeats a step. Each repetition calls
+/// every parent shard, and Cloudflare allows 1,000 calls per request.
 const CALL_STEPS: usize = 8;
-/// With this rest, two of three publishes find a parent free.
+/// The length of the break after each copy step, as a multiple of the step's duration. With this value, two
+/// out of three publishes find the parent shard idle.
 const COPY_REST_FACTOR: u64 = 2;
-/// A parent that prunes has lost at least half of its topics, so fewer publishes wait for it.
+/// The length of the break after each pruning step, as a multiple of the step's duration. It is shorter than
+/// for copying because a pruning shard has handed off at least half of its topics, so fewer publishes wait
+/// for it.
 const PRUNE_REST_FACTOR: u64 = 1;
-/// The longest rest, in milliseconds. A slower step has mostly waited, for the network or for an object's start.
+/// The maximum break between steps, in milliseconds. A step slow enough to reach it has spent most of its
+/// time waiting for the network or for an object to start.
 const REST_MS_MAX: u64 = 2_000;
 
-/// How far all shards together are.
+/// The overall progress of a reshard, across all shards.
 pub(crate) enum Progress {
-    /// Publishes are served. `bytes` estimates the storage that is copied.
+    /// The snapshots are being copied while publishes continue. `bytes` estimates how much storage has been
+    /// copied so far.
     Copying { bytes: u64 },
-    /// Publishes are served. About this many changed rows are left to send.
+    /// Changed rows are being sent while publishes continue. About `changes` rows are left.
     CatchingUp { changes: u64 },
-    /// The same, but publishes are paused. `paused_ms` is this call's part of the pause.
+    /// Publishes are paused while the final changed rows are sent. About `changes` rows are left, and
+    /// `paused_ms` is how much of the pause fell within this call.
     Paused { changes: u64, paused_ms: u64 },
-    /// This call has ended the pause, after `paused_ms` of it.
+    /// This call switched to the new shard count and ended the pause on publishes. `paused_ms` is how much of
+    /// the pause fell within this call.
     Switched { paused_ms: u64 },
-    /// Publishes are served. The parents have deleted this many of their children's envelopes.
+    /// The parent shards are deleting their children's rows, and publishes have resumed. `deleted` is the
+    /// number of envelopes deleted so far.
     Pruning { deleted: u64 },
 }
 
-/// Sends the steps of one reshard to its objects. Every method fails if an object fails, and is then safe to repeat.
+/// Sends the steps of one reshard to the objects involved. Each method fails if any object fails, and is then
+/// safe to retry.
 pub(crate) struct Driver<'a, P> {
     platform: &'a P,
     plan: &'a Plan,
@@ -53,7 +63,8 @@ impl<'a, P: Platform> Driver<'a, P> {
         }
     }
 
-    /// Says whether to pause publishes for as long as it takes, if a parent cannot catch up.
+    /// Sets whether to pause publishes for as long as necessary when a parent shard cannot catch up with its
+    /// changes.
     pub(crate) const fn accepting_pause(self, accepts_pause: bool) -> Self {
         Self {
             accepts_pause,
@@ -61,12 +72,12 @@ impl<'a, P: Platform> Driver<'a, P> {
         }
     }
 
-    /// Makes shard 0 join, which leaves it [`Stage::Joined`].
+    /// Starts the reshard by making shard 0 join it, which puts shard 0 in [`Stage::Joined`].
     pub(crate) async fn begin(&self) -> Result<(), Status> {
         self.step(&[FIRST], Step::Join).await.map(drop)
     }
 
-    /// Does the next part of the reshard. `stage` is that of shard 0.
+    /// Runs the next part of the reshard, given shard 0's current `stage`.
     pub(crate) async fn advance(&self, stage: &Stage) -> Result<Progress, Status> {
         match stage {
             Stage::Sending { .. } | Stage::CatchingUp(_) => self.copy(stage).await,
@@ -77,7 +88,8 @@ impl<'a, P: Platform> Driver<'a, P> {
         }
     }
 
-    /// Gives up. Fails with FAILED_PRECONDITION if shard 0 has switched.
+    /// Aborts the reshard. Fails with FAILED_PRECONDITION if shard 0 has already switched to the new shard
+    /// count.
     pub(crate) async fn abort(&self) -> Result<(), Status> {
         self.step(&[FIRST], Step::Revoke).await?;
         self.end().await
@@ -89,7 +101,11 @@ impl<'a, P: Platform> Driver<'a, P> {
         Ok(Progress::Copying { bytes: 0 })
     }
 
-    /// Each parent goes at its own pace. One that is done keeps sending its changes, until all are ready at the same time.
+    /// Has the parent shards send their next pages, and starts the pause on publishes once all of them have
+    /// caught up. `first` is shard 0's stage.
+    ///
+    /// Each parent proceeds at its own pace. One that finishes early keeps sending new changes until all are
+    /// ready at the same time.
     async fn copy(&self, first: &Stage) -> Result<Progress, Status> {
         let mut progress = Progress::Copying { bytes: 0 };
         for _ in 0..CALL_STEPS {
@@ -99,14 +115,16 @@ impl<'a, P: Platform> Driver<'a, P> {
                 None => Progress::Copying {
                     bytes: copied_bytes(&stages),
                 },
-                // The operator hears that the snapshots have arrived, before the step that cannot be undone.
+                // Return here, so that the operator learns that the snapshots have been copied before the
+                // irreversible step starts.
                 Some(backlogs) if matches!(first, Stage::Sending { .. }) => {
                     return Ok(Progress::CatchingUp {
                         changes: changes_in(&backlogs),
                     });
                 }
                 Some(backlogs) if self.may_pause(&backlogs)? => {
-                    // Wakes every object first, so that the pause neither waits for one nor begins without it.
+                    // Wake every object first, so that the pause is not spent waiting for one to start, and
+                    // does not start if one is failing.
                     self.step(&self.others(), Step::Join).await?;
                     return self.pause().await;
                 }
@@ -119,7 +137,9 @@ impl<'a, P: Platform> Driver<'a, P> {
         Ok(progress)
     }
 
-    /// Fails with FAILED_PRECONDITION if a parent is stuck, unless the operator accepts a long pause.
+    /// Returns whether the parent shards have caught up enough to pause publishes. If a parent is stuck,
+    /// returns `true` if the operator has accepted a long pause, and otherwise fails with
+    /// FAILED_PRECONDITION.
     fn may_pause(&self, backlogs: &[Backlog]) -> Result<bool, Status> {
         match backlogs
             .iter()
@@ -131,10 +151,13 @@ impl<'a, P: Platform> Driver<'a, P> {
         }
     }
 
-    /// Once all parents refuse publishes and have applied their decisions, no envelope can appear. So their logs come to an end.
+    /// Pauses publishes, sends the remaining changes, and switches to the new shard count once none are left.
+    ///
+    /// When every parent shard rejects new publishes and has applied those already decided, no new envelope
+    /// can appear, so the change logs are certain to run out.
     async fn pause(&self) -> Result<Progress, Status> {
         let started_ns = self.platform.now_ns();
-        // Shard 0 freezes first, because it ends the pause if this driver dies.
+        // Freeze shard 0 first, because it is the object that ends the pause if this driver dies.
         self.step(&[FIRST], Step::Freeze).await?;
         self.step(&shards(1, self.plan.from), Step::Freeze).await?;
         self.step(&self.parents(), Step::Drain).await?;
@@ -151,8 +174,11 @@ impl<'a, P: Platform> Driver<'a, P> {
         Ok(Progress::Paused { changes, paused_ms })
     }
 
-    /// The Sequencer switches last, and no shard gets ids under the new count before. So when a topic first grows on its new
-    /// shard, its old one has already closed its streams, and refuses reads under the old count.
+    /// Switches every object to the new shard count, starting with shard 0.
+    ///
+    /// The Sequencer switches last, and until then no shard is allocated ids under the new count. By the time
+    /// a topic receives its first envelope on its new shard, the old shard has therefore closed its streams
+    /// and rejects reads routed by the old count.
     async fn switch(&self, paused_at_ns: u64) -> Result<Progress, Status> {
         let first = self
             .plan
@@ -193,7 +219,8 @@ impl<'a, P: Platform> Driver<'a, P> {
         self.step(&[FIRST], Step::End).await.map(drop)
     }
 
-    /// A shard serves nobody else during a step. This leaves its clients `factor` times as long as the step took.
+    /// Sleeps for `factor` times the duration of the step that started at `started_ns`, up to `REST_MS_MAX`.
+    /// This gives the shards time for their clients, which they cannot serve during a step.
     async fn rest(&self, started_ns: u64, factor: u64) {
         let rest_ms = (factor * self.ms_since(started_ns)).min(REST_MS_MAX);
         if rest_ms > 0 {
@@ -209,7 +236,8 @@ impl<'a, P: Platform> Driver<'a, P> {
         self.step_with(objects, step, &Bytes::new()).await
     }
 
-    /// Runs a step on several objects at once, and returns their stages. Waits for all of them, and fails if any fails.
+    /// Runs a step on several objects concurrently, and returns their stages. Waits for all of them, and
+    /// fails if any of them fails.
     async fn step_with(
         &self,
         objects: &[ObjectName],
@@ -225,13 +253,13 @@ impl<'a, P: Platform> Driver<'a, P> {
         shards(0, self.plan.from)
     }
 
-    /// All objects of the reshard, old and new, except shard 0.
+    /// Returns every object in the reshard, old and new, except shard 0.
     fn others(&self) -> Vec<ObjectName> {
         [shards(1, self.plan.to), vec![ObjectName::Sequencer]].concat()
     }
 }
 
-/// The backlog of each parent. `None` unless all have sent their snapshots.
+/// Returns the backlog of each parent shard, or `None` if any of them has not finished sending its snapshot.
 fn backlogs(stages: &[Option<Stage>]) -> Option<Vec<Backlog>> {
     let backlogs = stages.iter().map(|stage| match stage {
         Some(Stage::Joined | Stage::Sending { .. }) => None,

@@ -1,13 +1,17 @@
-//! The stages and steps of a *reshard*, which multiplies the number of shards (docs/decisions/0083-reshard.md).
+//! The stages and steps of a *reshard*, which multiplies the number of shards
+//! (docs/decisions/0083-reshard.md).
 //!
-//! A topic's shard is its slot modulo the count. So each new shard takes its rows from one old shard, its *parent*. A parent
-//! sends them while it serves, and then what has changed meanwhile. Publishes pause only for the last changes.
+//! A topic's shard is its slot modulo the shard count, so each new shard (a *child*) takes all its rows from
+//! one old shard, its *parent*. A parent sends its rows while it continues to serve, and then sends whatever
+//! has changed in the meantime. Publishes are paused only for the final changes.
 //!
-//! - `driver` orders the steps. Start there; `backlog` says when the pause may begin;
-//! - `backend::reshard` runs the driver for the operator, and `host::takeover` when the operator's command has died;
-//! - `host::reshard` runs a step on one object, and stores the object's stage; `host::copying` moves the rows;
-//! - `shard::split` decides where a row goes, and `shard::prune` deletes it from the parent;
-//! - `shard::archiving::loan` lets a new shard read archived bodies where they are.
+//! - `driver` sequences the steps. Start there; `backlog` decides when the pause can start;
+//! - `backend::reshard` runs the driver for the operator's command, and `host::takeover` runs it if that
+//!   command dies;
+//! - `host::reshard` runs a step on one object and persists the object's stage; `host::copying` transfers the
+//!   rows;
+//! - `shard::split` decides where each row goes, and `shard::prune` deletes it from the parent;
+//! - `shard::archiving::loan` lets a new shard read archived bodies from its parent's archive.
 
 mod backlog;
 mod driver;
@@ -25,18 +29,20 @@ use crate::{
 pub(crate) use backlog::Backlog;
 pub(crate) use driver::{Driver, Progress};
 
-/// The most shards that a reshard leads to. A stream has a connection to each shard that has one of its topics.
+/// The maximum shard count that a reshard can reach. It is limited because a stream needs a connection to
+/// every shard that stores one of its topics.
 pub const RESHARD_COUNT_MAX: u32 = 64;
 
-/// The method of an object that takes a [`Request`] and returns a [`Response`].
+/// The name of the object method that runs a reshard step. It takes a [`Request`] and returns a [`Response`].
 pub(crate) const METHOD: &str = "reshard";
 
-/// How long an object may take for one step, in milliseconds. An object that hangs prolongs the pause by this much.
+/// The timeout for one reshard step on an object, in milliseconds. An object that hangs extends the pause on
+/// publishes by this much.
 const STEP_DEADLINE_MS: u32 = 15_000;
-/// The same for a step that may drop whole tables.
+/// The timeout for a reshard step that may drop entire tables, in milliseconds.
 const DROP_DEADLINE_MS: u32 = 60_000;
 
-/// One attempt to go from one shard count to a multiple of it.
+/// One attempt to reshard from the shard count `from` to `to`, which is a multiple of it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub(crate) id: String,
@@ -45,8 +51,10 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
+    /// Creates a plan to reshard from `from` shards to `to` shards.
+    ///
     /// # Errors
-    /// FAILED_PRECONDITION unless `to` is a multiple of `from`, up to [`RESHARD_COUNT_MAX`].
+    /// FAILED_PRECONDITION unless `to` is a larger multiple of `from` and at most [`RESHARD_COUNT_MAX`].
     pub(crate) fn new(id: String, from: u32, to: u32) -> Result<Self, Status> {
         if to <= from || !to.is_multiple_of(from) || to > RESHARD_COUNT_MAX {
             return Err(Status::failed_precondition(format!(
@@ -56,7 +64,7 @@ impl Plan {
         Ok(Self { id, from, to })
     }
 
-    /// Whether the object belongs to the deployment already.
+    /// Returns whether `object` was already part of the deployment before this reshard.
     pub(crate) fn is_old(&self, object: ObjectName) -> bool {
         match object {
             ObjectName::Shard(index) => index < self.from,
@@ -64,7 +72,7 @@ impl Plan {
         }
     }
 
-    /// The new shards that take rows from `parent`.
+    /// Returns the new shards that take their rows from `parent`.
     pub(crate) fn children(&self, parent: u32) -> impl Iterator<Item = u32> + use<> {
         (parent + self.from..self.to).step_by(self.from as usize)
     }
@@ -87,94 +95,104 @@ impl Plan {
     }
 }
 
-/// How far one object is. It is stored, so every stage survives a restart.
+/// One object's progress through a reshard. The stage is persisted, so it survives a restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Stage {
-    /// An old object. It serves, and takes no other job.
+    /// An existing object has joined the reshard. It continues to serve, but accepts no other job, such as a
+    /// backup.
     Joined,
-    /// A parent sends its snapshot, from the encoded `BackupCursor` on. `bytes` estimates the storage that it has read.
+    /// A parent shard is sending its snapshot. `cursor` is the encoded `BackupCursor` of the next page, and
+    /// `bytes` estimates how much storage has been read so far.
     Sending { cursor: Vec<u8>, bytes: u64 },
-    /// It sends the rows that have changed since the snapshot.
+    /// A parent shard is sending the rows that have changed since its snapshot.
     CatchingUp(CatchUp),
-    /// It serves reads, refuses writes, and sends the last changes.
+    /// A parent shard is sending its final changes. It serves reads but rejects writes.
     Frozen(CatchUp),
-    /// It is still frozen, and its children have all their rows.
+    /// A parent shard has sent its children all their rows, and still rejects writes.
     Sent,
-    /// A new object. Its program is stopped, and this many pages have arrived.
+    /// A new object is receiving its data, with its program stopped. `pages` is the number of pages received
+    /// so far.
     Receiving { pages: u64 },
-    /// Only shard 0: the reshard is given up, and some objects may not know it yet. It serves writes again, so that a new
-    /// object that fails cannot prolong the pause.
+    /// The reshard has been aborted, but some objects may not have been told yet. Only shard 0 enters this
+    /// stage. It accepts writes again, so that a failing new object cannot prolong the pause.
     Revoked,
-    /// An old shard serves under the new count, and still has its children's rows. From shard 0's switch on, there is no way back.
+    /// A parent shard is serving under the new shard count, but still holds its children's rows. Once shard 0
+    /// has switched, the reshard can no longer be aborted.
     Switched,
-    /// It has deleted this many of its children's envelopes.
+    /// A parent shard is deleting the rows that now belong to its children. `deleted` is the number of
+    /// envelopes deleted so far.
     Pruning { cursor: prune::Cursor, deleted: u64 },
-    /// It has only its own rows.
+    /// A parent shard has finished deleting its children's rows, and now holds only its own.
     Pruned { deleted: u64 },
 }
 
-/// How far a parent is with the changes since its snapshot.
+/// A parent shard's progress in sending the changes made since its snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CatchUp {
-    /// The number of its next page.
+    /// The number of the next page to send.
     pub(crate) page: u64,
-    /// Estimates the storage of the snapshot.
+    /// The estimated storage size of the snapshot, in bytes.
     pub(crate) bytes: u64,
     pub(crate) backlog: Backlog,
 }
 
 impl Stage {
-    /// Whether the object is new, and serves nothing yet.
+    /// Returns whether the object is new and not serving yet.
     pub(crate) const fn is_stopped(&self) -> bool {
         matches!(self, Self::Receiving { .. })
     }
 
-    /// Whether the object serves under the new count.
+    /// Returns whether the object is serving under the new shard count.
     pub(crate) const fn is_switched(&self) -> bool {
         matches!(self, Self::Switched | Self::Pruning { .. } | Self::Pruned { .. })
     }
 
-    /// Whether the object is a parent that sends its rows, and still serves every call.
+    /// Returns whether the object is a parent shard that is sending its rows while still serving reads and
+    /// writes.
     pub(crate) const fn is_copied(&self) -> bool {
         matches!(self, Self::Sending { .. } | Self::CatchingUp(_))
     }
 
-    /// Whether the object refuses writes.
+    /// Returns whether the object is rejecting writes.
     pub(crate) const fn is_frozen(&self) -> bool {
         matches!(self, Self::Frozen(_) | Self::Sent)
     }
 }
 
-/// An object's part in a reshard that has not ended.
+/// An object's state in an unfinished reshard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Reshard {
     pub(crate) plan: Plan,
     pub(crate) stage: Stage,
 }
 
-/// What an object is asked to do, in the order of a reshard. Each step is safe to repeat, and to arrive late.
+/// A reshard step for one object to run, listed in the order in which the steps occur. Every step is safe to
+/// repeat or to deliver late.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Step {
-    /// The object enters the reshard. A new one stops.
+    /// Makes the object join the reshard. A new object stops its program.
     Join,
-    /// A parent takes its snapshot, or sends its children the next page.
+    /// Makes a parent shard take its snapshot, or send the next page to its children.
     Send,
-    /// A new shard writes the page in the request's data.
+    /// Makes a new shard write the page contained in the request's data.
     Receive,
-    /// A parent that has sent its snapshot refuses writes.
+    /// Makes a parent shard that has sent its snapshot start rejecting writes.
     Freeze,
-    /// A frozen parent finishes the publishes that it has decided.
+    /// Makes a frozen parent shard complete the publishes that it has already decided to commit.
     Drain,
-    /// After all parents have drained: a parent sends its next page, or finds that none is left.
+    /// Makes a frozen parent shard send its next page of changes, or record that none are left. Sent only
+    /// after all parents have drained.
     Flush,
-    /// The object serves under the new count. The data is shard 0's new deployment record, and `mark` is its high-water mark.
-    /// Shard 0 itself needs neither, and returns both.
+    /// Makes the object serve under the new shard count. The request's data is shard 0's new deployment
+    /// record, and `mark` is shard 0's high-water mark for sequence ids. Shard 0 itself ignores both, and
+    /// returns them in its response.
     Switch { mark: u64 },
-    /// An old shard deletes some of its children's rows.
+    /// Makes a parent shard delete a batch of the rows that now belong to its children.
     Prune,
-    /// Shard 0 gives up, unless it has switched.
+    /// Makes shard 0 abort the reshard, unless it has already switched to the new shard count.
     Revoke,
-    /// The object leaves the reshard. Unless it has switched, it is as it was before.
+    /// Makes the object leave the reshard. An object that has not switched is rolled back to its previous
+    /// state.
     End,
 }
 
@@ -186,26 +204,27 @@ pub(crate) struct Request {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Response {
-    /// `None` if the object's part is over.
+    /// The object's stage after the step, or `None` if it is no longer part of the reshard.
     pub(crate) stage: Option<Stage>,
-    /// After shard 0's switch, its high-water mark. Otherwise 0.
+    /// Shard 0's high-water mark for sequence ids, in its response to `Switch`. Otherwise 0.
     pub(crate) mark: u64,
 }
 
-/// Joins a [`Request`] or a [`Response`] with its data.
+/// Encodes a [`Request`] or [`Response`] together with its binary data.
 pub(crate) fn encode(fields: &impl Serialize, data: Bytes) -> Body {
     let fields = serde_json::to_value(fields).unwrap_or_default();
     Body { fields, data }
 }
 
-/// The inverse of [`encode`].
+/// Decodes a body built by [`encode`] into the request or response and its binary data.
 pub(crate) fn decode<T: DeserializeOwned>(Body { fields, data }: Body) -> Result<(T, Bytes), Status> {
     let fields =
         serde_json::from_value(fields).map_err(|_| answer::versions_differ("a reshard's step is unknown"))?;
     Ok((fields, data))
 }
 
-/// The refusal of a command that must wait for a reshard. It says what ends the wait.
+/// Builds the error for a command that cannot run until a reshard has finished. The message tells the
+/// operator how the reshard can end.
 pub(crate) fn unfinished(plan: &Plan, stage: &Stage) -> Status {
     let to = plan.to;
     Status::failed_precondition(match stage {

@@ -1,19 +1,24 @@
-//! Allocates sequence ids and tracks the *open* ones, which a shard may still store. Runs in the Sequencer, or in shard
-//! 0 if that is the only shard. Its only I/O is SQL. Start at `Allocator::allocate`.
+//! Allocates sequence ids and tracks the *open* ones, which a shard may still use to store an envelope. Runs
+//! in the Sequencer, or in shard 0 if that is the only shard. Its only I/O is SQL. Start at
+//! `Allocator::allocate`.
 //!
-//! **Ids.** The next id is kept in memory, below a durable high-water mark that rises by [`MARK_STEP`], so most
-//! allocations write nothing. After a restart, ids continue above the mark. The contract allows the gap.
+//! **Ids.** The next id is kept in memory, below a durable high-water mark that rises in steps of
+//! [`MARK_STEP`], so most allocations write nothing. After a restart, ids continue above the mark. The
+//! contract allows the resulting gap.
 //!
-//! **Times.** Each id comes with a time, and times rise with ids. They are kept only in memory. After a restart they
-//! continue from the earliest time that the asking shard accepts, which is later than all that it has stored.
+//! **Timestamps.** Each id is allocated with a timestamp, and timestamps increase with ids. They are kept
+//! only in memory. After a restart they continue from the earliest time that the requesting shard accepts,
+//! which is later than any timestamp it has stored.
 //!
-//! **Open ids.** A shard makes one numbered allocation call at a time. Each call lists the shard's open ids and so
-//! closes all its other ids, including those of a lost answer. The number identifies duplicate calls. An idle shard
-//! reports nothing, so a status request polls the shards that have open ids.
+//! **Open ids.** A shard makes one allocation call at a time, and numbers its calls so that duplicates can be
+//! detected. Each call lists the shard's open ids, and thereby closes all its other ids, including any
+//! granted in a response that was lost. An idle shard makes no calls, so a status request polls the shards
+//! that have open ids.
 //!
-//! **Restarts.** A restarted shard has a higher incarnation, and only the ids it lists stay open. A restarted allocator
-//! has a higher epoch and has forgotten the open ids. It computes no boundary until every shard has sent a report *with
-//! the new epoch*. Such a report is complete, because the shard then ignores late answers from earlier epochs.
+//! **Restarts.** A restarted shard has a higher incarnation, and only the ids it lists stay open. A restarted
+//! allocator has a higher epoch and no record of the open ids, so it computes no closed boundary until every
+//! shard has sent a report *with the new epoch*. Such a report is complete, because from then on the shard
+//! ignores late responses from earlier epochs.
 
 use std::collections::BTreeSet;
 
@@ -25,13 +30,13 @@ use crate::{status, timeline::Timeline};
 
 pub(crate) const TABLE: &str = "CREATE TABLE sequencer (id INTEGER PRIMARY KEY CHECK (id = 1), epoch INTEGER NOT NULL, mark INTEGER NOT NULL)";
 
-/// How many spare ids are reserved each time the durable mark is raised.
+/// The number of spare sequence ids reserved each time the durable high-water mark is raised.
 pub const MARK_STEP: u64 = 1 << 20;
 
 /// The highest sequence id: the largest integer that the SQL interface represents exactly (API-286).
 pub const SEQUENCE_ID_MAX: u64 = INTEGER_MAX as u64;
 
-/// The most ids one call can ask for.
+/// The maximum number of sequence ids that one allocation call can request.
 pub const ALLOCATION_COUNT_MAX: u32 = 1 << 24;
 
 /// The allocator's view of one shard in this epoch.
@@ -40,11 +45,12 @@ struct ShardState {
     incarnation: u64,
     /// The revision of the shard's latest report in this incarnation.
     revision: u64,
-    /// The number of the shard's latest known call.
+    /// The serial number of the shard's latest known allocation call.
     call: u64,
-    /// The ids granted to that call. Kept while the shard may still store them or repeat the call.
+    /// The ids granted to the shard's latest allocation call. Kept for as long as the shard may still store
+    /// them or retry the call.
     granted: Option<Grant>,
-    /// Ids from earlier calls that are still open.
+    /// Ids granted to earlier calls that the shard may still store.
     open: Vec<IdRange>,
     /// Whether the shard has sent a report with the current epoch.
     has_reported: bool,
@@ -74,12 +80,12 @@ pub(crate) struct Allocator {
     mark: u64,
     timeline: Timeline,
     shards: Vec<ShardState>,
-    /// The greatest boundary computed so far.
+    /// The highest closed boundary computed so far. No new envelope can appear at or below this id.
     boundary: u64,
 }
 
 impl Allocator {
-    /// Starts a new epoch, with ids above any that an earlier epoch may have allocated.
+    /// Opens the allocator in a new epoch, with ids above any that an earlier epoch may have allocated.
     pub(crate) fn open(sql: &impl Sql, shard_count: u32) -> Result<Self, SqlError> {
         let rows = sql.query("SELECT epoch, mark FROM sequencer", &[])?;
         let (epoch, mark) = match rows.first() {
@@ -108,7 +114,8 @@ impl Allocator {
         self.next - 1
     }
 
-    /// Handles an allocation call. The caller fills in the Router instance.
+    /// Allocates sequence ids for a shard. A retry of the latest call receives the same ids. The caller must
+    /// fill in the response's Router instance.
     pub(crate) fn allocate(
         &mut self,
         sql: &impl Sql,
@@ -150,7 +157,8 @@ impl Allocator {
         })
     }
 
-    /// Records a polled shard's report. Ignores an outdated report, which could list ids that have since closed.
+    /// Records a polled shard's report. Ignores an outdated report, which could list ids that have since
+    /// closed.
     pub(crate) fn take_report(&mut self, report: &ShardReport) -> Result<(), Status> {
         self.check_epoch(report)?;
         let epoch = self.epoch;
@@ -174,7 +182,8 @@ impl Allocator {
         Ok(())
     }
 
-    /// Returns the shards to poll for the boundary: those with open ids or no report in this epoch.
+    /// Returns the shards to poll before computing the closed boundary: those that have open ids or have not
+    /// reported in this epoch.
     pub(crate) fn unsettled_shards(&self) -> BTreeSet<u32> {
         (0u32..)
             .zip(&self.shards)
@@ -183,9 +192,11 @@ impl Allocator {
             .collect()
     }
 
-    /// Returns the closed allocation boundary (API-203), or `None` until every shard has reported in this epoch.
+    /// Returns the closed allocation boundary (API-203), the id at or below which no new envelope can appear.
+    /// Returns `None` until every shard has reported in this epoch.
     ///
-    /// The boundary never decreases (API-291): ids ascend, even across restarts, and a closed range never reopens.
+    /// The boundary never decreases (API-291), because ids increase even across restarts and a closed range
+    /// never reopens.
     pub(crate) fn boundary(&mut self) -> Option<u64> {
         if !self.shards.iter().all(|state| state.has_reported) {
             return None;
@@ -201,8 +212,9 @@ impl Allocator {
         Some(self.boundary)
     }
 
-    /// Fails if the report shows that a newer allocator exists, because this one's view is then incomplete. A restarted
-    /// shard forgets the epoch, so its open ids are checked too.
+    /// Fails if the report shows that a newer allocator exists, in which case this allocator's view is
+    /// incomplete. A restarted shard forgets the epoch, so the report is also checked for open ids that this
+    /// allocator has not reached yet.
     fn check_epoch(&self, report: &ShardReport) -> Result<(), Status> {
         let is_later = |range: &IdRange| range.last >= self.next;
         match report.epoch > self.epoch || report.open.iter().any(is_later) {
@@ -255,7 +267,8 @@ impl Allocator {
         Ok(grant)
     }
 
-    /// Writes the epoch and mark. The platform delays all later output until they are durable.
+    /// Persists the epoch and the high-water mark. The platform holds back all later output until they are
+    /// durable.
     fn persist(&mut self, sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
         sql.execute(
             "INSERT INTO sequencer (id, epoch, mark) VALUES (1, ?1, ?2) \
@@ -267,8 +280,9 @@ impl Allocator {
     }
 }
 
-/// No deployment uses more ids than this in a millisecond, on average. So the clock gives a bound for the ids of one whose
-/// storage is lost. The bound stays below [`SEQUENCE_ID_MAX`] until the year 2248.
+/// An upper bound on the average number of sequence ids that a deployment uses per millisecond. Multiplied by
+/// the current time, it bounds the ids used by a deployment whose storage was lost. The product stays below
+/// [`SEQUENCE_ID_MAX`] until the year 2248.
 const IDS_PER_MS: u64 = 1 << 10;
 
 /// Returns the stored high-water mark, or 0 if no id was allocated.
@@ -277,12 +291,14 @@ pub(crate) fn stored_mark(sql: &impl Sql) -> Result<u64, SqlError> {
     rows.first().map_or(Ok(0), |row| row.unsigned(0))
 }
 
-/// Raises the mark of a restored database, so that a cursor from before the restore skips no new envelope.
+/// Raises the high-water mark of a restored database above every id that may have been used before the
+/// restore, so that a client's old cursor cannot skip new envelopes.
 pub(crate) fn skip_lost_ids(sql: &impl Sql, mark_before_restore: u64, now_ms: u64) -> Result<(), SqlError> {
     raise_mark(sql, mark_before_restore.max(now_ms * IDS_PER_MS))
 }
 
-/// Makes the next allocator continue above `mark`, and above its own.
+/// Raises the stored high-water mark to at least `mark`, so that the next allocator to open continues above
+/// it.
 pub(crate) fn raise_mark(sql: &impl Sql, mark: u64) -> Result<(), SqlError> {
     let mark = mark.max(stored_mark(sql)?);
     Allocator::open(sql, 0)?.persist(sql, mark)

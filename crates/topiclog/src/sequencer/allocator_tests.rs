@@ -267,7 +267,8 @@ fn a_restarted_allocator_trusts_no_report_that_does_not_know_its_epoch() {
     drop(open(&database));
     let mut allocator = open(&database);
     for shard in 0..2 {
-        // These shards could still accept ids from a delayed answer of the first epoch.
+        // Reports from the first epoch do not count, because these shards could still accept ids from a
+        // delayed response of that epoch.
         first(&mut allocator, &database, report(shard, 1, 1, 1), 1);
         let unaware = ShardReport {
             settled: true,

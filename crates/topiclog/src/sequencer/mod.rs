@@ -1,6 +1,6 @@
-//! The Sequencer object: allocates sequence ids, stores the deployment record and computes the *closed boundary*, a
-//! watermark at or below which no new envelope can appear. The logic is in `allocator`. With a single shard, shard 0
-//! does this work (see [`crate::shard`]) and this object does not exist.
+//! The Sequencer object: allocates sequence ids, stores the deployment record and computes the *closed
+//! boundary*, a watermark at or below which no new envelope can appear. The logic is in `allocator`. With a
+//! single shard, shard 0 does this work (see [`crate::shard`]) and this object does not exist.
 
 pub(crate) mod allocator;
 pub(crate) mod operator;
@@ -43,13 +43,13 @@ const REPORT_DEADLINE_MS: u32 = 5_000;
 pub struct Sequencer<P: ObjectPlatform> {
     platform: P,
     deployment_record: DeploymentRecordStore<P>,
-    /// Opened on first use, because opening starts a new epoch.
+    /// The sequence id allocator. Opened lazily, because opening it starts a new epoch.
     allocator: RefCell<Option<Allocator>>,
 }
 
 impl<P: ObjectPlatform> Sequencer<P> {
-    /// Opens the Sequencer. If the configuration differs from the deployment record, this succeeds but later calls
-    /// fail.
+    /// Opens the Sequencer. If the configuration differs from the deployment record, this succeeds but later
+    /// calls fail.
     ///
     /// # Errors
     /// [`OpenError`]; opening can be retried.
@@ -64,7 +64,7 @@ impl<P: ObjectPlatform> Sequencer<P> {
         }))
     }
 
-    /// Runs a method called by [`crate::platform::Platform::call`].
+    /// Handles a call that arrives through [`crate::platform::Platform::call`].
     pub async fn handle(self: Rc<Self>, method: &str, request: &[u8]) -> Answered<Encoded> {
         let result = self.dispatch(method, request).await;
         Answered {
@@ -122,7 +122,8 @@ impl<P: ObjectPlatform> Sequencer<P> {
         Ok(operator::status_of(&record, &mut allocator))
     }
 
-    /// Asks a shard for its open ids. Returns `None` if the call fails.
+    /// Requests a shard's report of its open ids (those allocated to it that it may still store). Returns
+    /// `None` if the call fails.
     async fn ask_for_report(&self, shard: u32, epoch: u64) -> Option<ShardReport> {
         let request = ReportRequest { epoch }.encode_to_vec();
         let answered = self

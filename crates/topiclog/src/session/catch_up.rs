@@ -1,14 +1,14 @@
-//! Delivers each envelope exactly once: history by reading pages, and new envelopes from the shards' pushes. Start at
-//! `plan_reads` and `take_push`.
+//! Delivers each envelope exactly once: history by reading pages, and new envelopes from the shards' pushes.
+//! Start at `plan_reads` and `take_push`.
 //!
-//! Each registration tracks the last id queued for the client (`delivered`) and the highest id known to exist
-//! (`wanted`). A push includes the previous id on its topic, and is delivered only if it leaves no gap. Otherwise the
-//! session reads from `delivered`. So lost, repeated or late pushes, and shards that hibernate or restart, cannot skip
-//! or repeat an envelope (API-254).
+//! Each topic registration tracks the last id queued for the client (`delivered`) and the highest id known to
+//! exist (`wanted`). A push includes the previous id on its topic, and is delivered only if it leaves no gap;
+//! otherwise the session reads from `delivered`. As a result, no envelope is skipped or repeated when pushes
+//! are lost, duplicated or late, or when shards hibernate or restart (API-254).
 //!
-//! Registrations that are behind take turns, round robin. Only one read is in flight across all shards, so frames
-//! follow that order: between two history frames of one registration, every other registration with history gets one
-//! (API-261).
+//! Registrations that are behind are served round robin. Only one read is in flight across all shards, so
+//! frames follow the same order: between two history frames for one registration, every other registration
+//! with pending history receives one (API-261).
 
 use conclave_grpc_web::Status;
 use conclave_limits::Flow;
@@ -24,14 +24,17 @@ use crate::{meta::topic_of, sequencer::SEQUENCE_ID_MAX};
 
 /// Maximum topics per read.
 const READ_TOPICS: usize = 1_024;
-/// The round robin's quantum: the bytes of envelope bodies that one topic gets in one turn.
+/// The round-robin quantum: how many bytes of envelope bodies one topic can read per turn.
 const QUANTUM_BYTES: u64 = 256 << 10;
-/// Budget for the envelope bodies of one read, in bytes. Once it is used, the shard starts no further topic.
+/// The budget for envelope bodies in one read, in bytes. Once it is spent, the shard does not move on to
+/// another topic.
 const READ_BYTES: u64 = 1 << 20;
-/// Size to allow for a read's answer, in bytes. It can exceed the budget, because envelopes are never split.
+/// The memory to allow for the response to a read, in bytes. A response can exceed `READ_BYTES`, because
+/// envelopes are never split.
 const PAGE_BYTES: usize = 2 << 20;
 
-/// A read in flight: its registrations, each with its `wanted` id at the time of the request.
+/// An in-flight history read from a shard. Records the registrations that it covers, each with its `wanted`
+/// id (the highest id known to exist) at the time of the request.
 #[derive(Debug)]
 pub(super) struct PendingRead {
     id: u64,
@@ -44,7 +47,8 @@ impl Session {
     pub(super) fn take_page(&mut self, link_index: usize, page: Page, now_ns: u64) -> Result<(), Status> {
         let bytes = page.encoded_len();
         self.charges.pay_page(bytes);
-        // Ignore a duplicate page or the answer to an abandoned read. Its envelopes were queued or will be reread.
+        // Ignore a duplicate page or the response to an abandoned read. Its envelopes have already been
+        // queued, or will be read again.
         let is_answer = |read: &mut PendingRead| (read.id, read.link_index) == (page.id, link_index);
         if let Some(delay_ms) = page.delay_ms
             && self.read.as_mut().is_some_and(is_answer)
@@ -108,7 +112,8 @@ impl Session {
         Ok(())
     }
 
-    /// Takes a shard's new envelopes, and pays for each, whether it is delivered or not.
+    /// Handles new envelopes pushed by a shard. Each one is charged to the caller's rate limits, whether or
+    /// not it is delivered.
     pub(super) fn take_push(&mut self, push: Push, now_ns: u64) -> Result<(), Status> {
         let mut skipped_bytes = 0;
         for link in push.links {
@@ -120,7 +125,9 @@ impl Session {
         self.charges.pay_skipped(skipped_bytes)
     }
 
-    /// Returns whether the envelope was paid. Otherwise it counts as skipped.
+    /// Delivers one pushed envelope if it is next on its topic and the limits allow it, and otherwise leaves
+    /// it to a later read. Returns whether it was charged to the caller's rate limits; if not, it must be
+    /// charged as skipped.
     fn take_link(&mut self, link: Link, bytes: usize, now_ns: u64) -> Result<bool, Status> {
         let stored = link.stored.unwrap_or_default();
         let Some(id) = self.registrations.find(topic_of(&stored)) else {
@@ -137,7 +144,8 @@ impl Session {
         let is_due = registration.is_live && is_next;
         let is_paid = match is_due {
             true => self.charges.pay_delivery(bytes),
-            // A lack of memory must not use up the bucket for skipped envelopes, because that ends streams.
+            // While the stream lags for lack of memory, charge the live limit instead of the one for skipped
+            // envelopes, because exhausting the latter ends streams.
             false => self.memory.lag.is_lagging() && self.charges.try_pay(Flow::Live, bytes),
         };
         if is_due && is_paid && self.admit(bytes, now_ns) {
@@ -161,7 +169,8 @@ impl Session {
         }
     }
 
-    /// Starts the next read if the output has room. It covers consecutive queued topics on the same shard.
+    /// Starts the next history read if the output queue has space. The read covers consecutive queued topics
+    /// that are on the same shard.
     pub(super) fn plan_reads(&mut self) {
         if self.read.is_none() {
             self.memory.end_read();

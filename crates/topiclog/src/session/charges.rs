@@ -1,5 +1,6 @@
-//! Charges a stream's caller for its rent, its updates and its catch-up reads (RATE-030 to RATE-034), and for live
-//! delivery (docs/decisions/0047-who-pays.md). *Rent* is the category `stream_rent`: a charge for each open minute.
+//! Charges a stream's caller for rent, updates and catch-up reads (RATE-030 to RATE-034), and for live
+//! delivery (docs/decisions/0047-who-pays.md). *Rent* is the rate-limit category `stream_rent`: a charge for
+//! each minute that the stream is open.
 
 use std::task::Context;
 
@@ -13,25 +14,27 @@ use super::{
 };
 use crate::{callers::Meter, platform::Platform};
 
-/// How long one payment of rent lasts.
+/// The period covered by one payment of rent (the recurring charge for an open stream), in milliseconds.
 const RENT_PERIOD_MS: u32 = 60_000;
 const TOPICS_PER_RENT_UNIT: usize = 1_000;
-/// Skipped envelopes overdraw their bucket only up to this wait. A stranger may have sent them, and one publish reaches
-/// every stream.
+/// The longest wait that overdrawing the rate limit for skipped envelopes may build up, in milliseconds. The
+/// overdraft is capped because a stranger may have sent the envelopes, and one publish reaches every stream.
 const SKIPPED_OVERDRAFT_MS_MAX: u64 = 4_000;
 
-/// What one stream has paid. The default charges nobody.
+/// The rate-limit accounting of one stream. The default value charges nothing.
 #[derive(Debug, Default)]
 pub(crate) struct Charges {
     meter: Meter,
-    /// The rent paid for this period.
+    /// The units of rent (the per-minute charge for an open stream) already paid in the current period.
     paid: usize,
-    /// Set while catch-up waits for the rate limit, for memory, or for the reads of other streams.
+    /// The delay before the next catch-up read is attempted, in milliseconds. Set while catch-up is waiting
+    /// for the rate limit, for memory, or for other streams' reads.
     pub(super) read_delay_ms: Option<u32>,
 }
 
 impl Charges {
-    /// Checks the first `topics` of a stream, and pays the first rent.
+    /// Checks that the caller may subscribe to a new stream's initial `topics`, and pays the first period's
+    /// rent (the per-minute charge for an open stream).
     pub(crate) fn open(meter: Meter, topics: &[TopicPosition]) -> Result<Self, Status> {
         let mut charges = Self {
             meter,
@@ -42,23 +45,26 @@ impl Charges {
         Ok(charges)
     }
 
-    /// Pays for the next period. An error ends the stream.
+    /// Pays the stream's rent (the per-minute charge for staying open) for the next period. An error ends the
+    /// stream.
     fn renew(&mut self, topic_count: usize) -> Result<(), Status> {
         self.meter.check_not_suspended()?;
         self.paid = 0;
         self.pay_rent(topic_count)
     }
 
-    /// Checks and pays for an update that adds `new` topics and leaves `topic_count`. An error ends the stream.
+    /// Checks and pays for an update that adds the `new` topics and leaves the stream with `topic_count` in
+    /// total. An error ends the stream.
     pub(super) fn update(&mut self, new: &[TopicPosition], topic_count: usize) -> Result<(), Status> {
         self.check_new(new)?;
         self.pay_rent(topic_count)?;
-        // To retry, the client must open a stream and send the update again.
+        // A retry costs two requests, because the client must reopen the stream and then resend the update.
         self.meter
             .spend_part(Category::Request, usize::from(!new.is_empty()), 2)
     }
 
-    /// Pays for one catch-up read. Otherwise sets `read_delay_ms` and returns `false`.
+    /// Pays for one catch-up read. If the caller is rate limited, sets `read_delay_ms` and returns `false`
+    /// instead.
     pub(super) fn pay_read(&mut self) -> bool {
         let delay_ms = [Category::Transfer(Flow::Read), Category::Request]
             .into_iter()
@@ -72,15 +78,16 @@ impl Charges {
         self.meter.overdraw(Flow::Read, bytes / 1_024);
     }
 
-    /// Pays to deliver a new envelope of `bytes` at once. Beyond the live limit it counts as the read that it saves.
+    /// Pays for the live delivery of a new envelope of size `bytes`. Once the live limit is exhausted, the
+    /// envelope is charged to the read limit instead, since delivering it saves a read.
     ///
-    /// With `false`, its topic must catch up by reading. A flooded topic then stays behind, and leaves the live limit to
-    /// the caller's other topics.
+    /// Returns `false` if both limits are exhausted, in which case the topic must catch up by reading. A
+    /// flooded topic therefore stays behind, which leaves the live limit for the caller's other topics.
     pub(super) fn pay_delivery(&self, bytes: usize) -> bool {
         self.try_pay(Flow::Live, bytes) || self.try_pay(Flow::Read, bytes)
     }
 
-    /// Pays for `bytes` if the limit of `flow` has room for them.
+    /// Charges `bytes` to the rate limit for `flow` if the limit allows it, and returns whether it did.
     pub(super) fn try_pay(&self, flow: Flow, bytes: usize) -> bool {
         let paid = self
             .meter
@@ -88,8 +95,8 @@ impl Charges {
         paid.is_ok()
     }
 
-    /// Pays for `bytes` of new envelopes that a shard has sent in vain. An error ends the stream, because
-    /// [muting](super::muting) stops only one topic of one stream at a time.
+    /// Pays for `bytes` of new envelopes that a shard pushed but the stream skipped. An error ends the
+    /// stream, because [muting](super::muting) only stops one topic of one stream at a time.
     pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
         let category = Category::Transfer(Flow::Skipped);
         let kib = bytes.div_ceil(1_024);
@@ -100,8 +107,9 @@ impl Charges {
         })
     }
 
-    /// Refuses `new` topics while the bucket for skipped envelopes is empty. Otherwise the caller could replace each
-    /// stream that ends.
+    /// Checks that the caller may subscribe to the `new` topics. New topics are rejected while the rate limit
+    /// for skipped envelopes is exhausted, because the caller could otherwise replace every stream that the
+    /// limit ends.
     fn check_new(&self, new: &[TopicPosition]) -> Result<(), Status> {
         self.meter
             .check_may_read(new.iter().map(|position| &position.topic))?;
@@ -121,7 +129,7 @@ impl Charges {
     }
 }
 
-/// The timers for the next rent and for a delayed read.
+/// The timers for a stream's next rent payment (its per-minute charge) and for a delayed catch-up read.
 #[derive(Default)]
 pub(super) struct ChargeTimers {
     rent: Option<Timer>,
@@ -129,7 +137,8 @@ pub(super) struct ChargeTimers {
 }
 
 impl ChargeTimers {
-    /// Pays rent and resumes catch-up when their time has come. An error ends the stream.
+    /// Polls both timers: pays the stream's per-minute rent when it is due, and resumes catch-up once the
+    /// read delay has elapsed. An error ends the stream.
     pub(super) fn poll(
         &mut self,
         session: &mut Session,

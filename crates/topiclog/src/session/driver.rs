@@ -1,9 +1,10 @@
-//! Does the I/O for a session: moves messages between the state machine, the shards and the client. Start at `run`.
+//! Performs a session's I/O, moving messages between the state machine, the shards and the client. Start at
+//! `run`.
 //!
-//! A background task always drains the shard connections, so that data for a slow client queues in the session, which
-//! limits it, and not in the platform. The client side takes response frames and submits requests through [`Requests`].
-//! Both share one cell. Dropping the client side closes all shard connections directly, because the task may never be
-//! polled again.
+//! A background task continuously drains the shard connections, so that data for a slow client is buffered in
+//! the session's bounded queue rather than by the platform. The client side takes response frames and submits
+//! requests through [`Requests`]. Both sides share one cell. Dropping the client side closes all shard
+//! connections directly, because the task may never be polled again.
 
 mod eviction;
 mod requests;
@@ -40,9 +41,10 @@ use eviction::SharedCell;
 pub use requests::Requests;
 pub use shard_links::ShardLinks;
 
-/// Maximum concurrent connection attempts. In production only six requests can wait for response headers.
+/// Maximum concurrent attempts to connect to shards. The production runtime allows only six requests to wait
+/// for response headers at a time.
 const CONCURRENT_CONNECTS: usize = 6;
-/// Messages taken from one shard before the others get their turn.
+/// Maximum messages received from one shard per poll, so that the other shards get a turn.
 const MESSAGES_PER_POLL: usize = 64;
 /// How long a static stream may take to start, in milliseconds.
 const START_DEADLINE_MS: u32 = 10_000;
@@ -59,9 +61,9 @@ enum Link<U> {
 struct Shared<P: Platform> {
     platform: P,
     session: Session,
-    /// In the order of the link indexes.
+    /// The connections to shards, indexed by link index.
     links: Vec<Link<P::Upstream>>,
-    /// Connections not yet started, as (link_index, shard).
+    /// The connections that have yet to be attempted, as `(link_index, shard)` pairs.
     unconnected: VecDeque<(usize, u32)>,
     /// The error to return after the queued frames.
     failure: Option<Status>,
@@ -101,7 +103,7 @@ pub(crate) async fn open_static<P: Platform>(
     }
 }
 
-/// Opens a Subscribe stream. Its Started frame is ready.
+/// Opens a Subscribe stream, whose Started frame is available immediately.
 pub(crate) fn open_bidirectional<P: Platform>(
     platform: &P,
     configuration: &Configuration,
@@ -158,14 +160,15 @@ fn start<P: Platform>(
 }
 
 impl<P: Platform> Driver<P> {
-    /// Yields the frames, then the error if there is one, then `None`.
+    /// Polls for the next response frame. After the last frame, yields the stream's error if it failed, and
+    /// then `None`.
     pub(super) fn poll_next(&self, context: &mut Context<'_>) -> Poll<Option<Result<Vec<u8>, Status>>> {
         let mut shared = self.shared.borrow_mut();
         let now_ns = shared.platform.now_ns();
         if let Some(frame) = shared.session.pop_frame(now_ns) {
             shared.flush();
-            // Wake the task to time a Ping that was just sent, to exit after the last frame, or to time the pause
-            // before a read that this frame made room for.
+            // Wake the task so that it can start the timeout for a Ping that was just sent, exit after the
+            // last frame, or time the pause before a read that taking this frame has unblocked.
             let is_last = shared.session.is_finished() || shared.is_over;
             let needs_pause =
                 shared.session.outbox.needs_pause() || shared.session.charges.read_delay_ms.is_some();
@@ -180,7 +183,7 @@ impl<P: Platform> Driver<P> {
         if shared.is_over || shared.session.is_finished() {
             return Poll::Ready(None);
         }
-        // The client has read everything, which may have started a read of history.
+        // The client has drained the queue, which may have triggered a history read that now needs sending.
         shared.flush();
         if shared.session.outbox.needs_pause() || shared.session.charges.read_delay_ms.is_some() {
             shared.wake_task();
@@ -198,13 +201,14 @@ impl<P: Platform> Driver<P> {
         shared.session.memory.next_piece(shared.platform.now_ns())
     }
 
-    /// Whether only the final status is left.
+    /// Returns whether the stream has ended and has no frames left, so that only its final status remains to
+    /// be sent.
     pub(super) fn is_spent(&self) -> bool {
         let shared = self.shared.borrow();
         shared.is_over && !shared.session.has_frame()
     }
 
-    /// Waits until Started is queued, and returns the Router instance.
+    /// Polls until the Started frame is queued, then returns the Router instance.
     fn poll_started(&self, context: &mut Context<'_>) -> Poll<Result<Option<String>, Status>> {
         let mut shared = self.shared.borrow_mut();
         if shared.session.is_started() {
@@ -260,7 +264,7 @@ impl<P: Platform> Shared<P> {
         Ok(())
     }
 
-    /// Passes the shards' messages to the session. Returns whether more may be waiting.
+    /// Passes incoming shard messages to the session. Returns whether more messages may be waiting.
     fn receive(&mut self, context: &mut Context<'_>) -> Result<bool, Status> {
         let mut may_have_more = false;
         for (link_index, link) in self.links.iter_mut().enumerate() {
@@ -282,7 +286,8 @@ impl<P: Platform> Shared<P> {
         Ok(may_have_more)
     }
 
-    /// Fails the stream after the queued frames. Returns the connections for the caller to drop.
+    /// Ends the stream with `failure`, which the client receives after the queued frames. Returns the shard
+    /// connections for the caller to drop.
     fn fail(&mut self, failure: Status) -> Vec<Link<P::Upstream>> {
         self.failure = Some(failure);
         self.is_over = true;
@@ -290,7 +295,8 @@ impl<P: Platform> Shared<P> {
         self.take_links()
     }
 
-    /// Returns the connections for the caller to drop. The publishes that wait on them fail with an unknown outcome.
+    /// Takes the shard connections for the caller to drop. Publishes still in flight on them fail with an
+    /// unknown outcome.
     fn take_links(&mut self) -> Vec<Link<P::Upstream>> {
         self.session.pending_publishes.abandon();
         std::mem::take(&mut self.links)
@@ -314,7 +320,7 @@ struct Timers {
     silence: Timer,
     stall_check: Timer,
     charges: ChargeTimers,
-    /// Set while the session lets other calls run.
+    /// The timer that runs while a busy session pauses to let other calls use the thread.
     pause: Option<Timer>,
     /// The nonce of the unanswered Ping, and its timeout.
     pong: Option<(u64, Timer)>,
@@ -323,7 +329,7 @@ struct Timers {
 }
 
 impl Timers {
-    /// Sends the session's messages, with the pauses that its outbox asks for.
+    /// Sends the session's outgoing messages, pausing to let other calls run whenever the outbox requires it.
     fn flush_with_pauses<P: Platform>(&mut self, shared: &mut Shared<P>, context: &mut Context<'_>) {
         shared.flush();
         while shared.session.outbox.needs_pause() {
@@ -337,7 +343,8 @@ impl Timers {
         }
     }
 
-    /// Runs the session's check for each expired timer.
+    /// Polls the timers, and runs the corresponding session check for each one that has expired. An error
+    /// ends the stream.
     fn poll<P: Platform>(&mut self, shared: &mut Shared<P>, context: &mut Context<'_>) -> Result<(), Status> {
         while self.silence.as_mut().poll(context).is_ready() {
             let now_ns = shared.platform.now_ns();
@@ -393,7 +400,8 @@ fn connect<P: Platform>(
     }
 }
 
-/// Whether an ended stream still has output for its client. Drops its queue if the client stalls for too long.
+/// Returns whether an ended stream still has output for its client. Drops the queued output if the client
+/// stalls for too long.
 fn lingers<P: Platform>(shared: &mut Shared<P>, timers: &mut Timers, context: &mut Context<'_>) -> bool {
     while shared.session.has_unsent() && timers.stall_check.as_mut().poll(context).is_ready() {
         timers.stall_check = start_timer(&shared.platform, STALL_CHECK_MS);
@@ -410,7 +418,7 @@ async fn run<P: Platform>(shared: Rc<SharedCell<P>>, mut timers: Timers) {
         let mut state = shared.borrow_mut();
         state.task = Some(context.waker().clone());
         if state.is_over {
-            // An evicted stream still has its connections.
+            // Eviction ends a stream without closing its shard connections, so close them here.
             let left = state.take_links();
             state.wake();
             let is_done = !lingers(&mut state, &mut timers, context);

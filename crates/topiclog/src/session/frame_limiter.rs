@@ -2,21 +2,24 @@
 
 use conclave_limits::TokenBucket;
 
-/// The bucket's unit of time is the *tick*, and a nanosecond has `per_second` ticks. So no rate needs rounding.
+/// The time that the bucket takes to refill one token, in *ticks*. There are `per_second` ticks in a
+/// nanosecond, so every rate can be represented without rounding.
 const TICKS_PER_TOKEN: u64 = 1_000_000_000;
 
-/// Admits a burst of frames, and then a fixed number per second. Each frame takes one token.
+/// A token bucket that allows a burst of frames, then a fixed number per second. Each frame costs one token.
 #[derive(Debug)]
 pub(super) struct FrameLimiter {
     per_second: u64,
     tolerance_ticks: u64,
-    /// Its time 0 is `last_frame_ns`, because the ticks since the Unix epoch would overflow.
+    /// The token bucket. Its times are relative to `last_frame_ns`, because counting ticks from the Unix
+    /// epoch would overflow.
     bucket: TokenBucket,
     last_frame_ns: u64,
 }
 
 impl FrameLimiter {
-    /// Starts with a full bucket of `burst` tokens, at least 1, that refills at `per_second`.
+    /// Creates a limiter with a full bucket of `burst` tokens (at least 1) that refills at `per_second`
+    /// tokens per second.
     pub(super) fn new(per_second: u32, burst: u32, now_ns: u64) -> Self {
         Self {
             per_second: per_second.into(),
@@ -26,7 +29,8 @@ impl FrameLimiter {
         }
     }
 
-    /// Takes a token, if there is one. If the clock went back, refilling restarts from the new time.
+    /// Takes a token, or returns `false` if none is available. If the clock has moved backwards, refilling
+    /// restarts from the new time.
     pub(super) fn take(&mut self, now_ns: u64) -> bool {
         let passed_ns = now_ns.saturating_sub(self.last_frame_ns);
         let passed_ticks = passed_ns.saturating_mul(self.per_second);

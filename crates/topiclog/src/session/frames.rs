@@ -5,7 +5,7 @@ use conclave_proto::xmtp::backend::v1::{
 };
 use prost::Message as _;
 
-/// The first frame of a static stream.
+/// Encodes the Started frame that opens a static stream.
 pub(super) fn static_started(keepalive_interval_ms: u32, targets: Vec<CatchupTarget>) -> Vec<u8> {
     of_static(subscribe_static_response::Response::Started(
         subscribe_static_response::Started {
@@ -15,14 +15,14 @@ pub(super) fn static_started(keepalive_interval_ms: u32, targets: Vec<CatchupTar
     ))
 }
 
-/// Sent when a static stream is idle.
+/// Encodes the Keepalive frame that is sent when a static stream is idle.
 pub(super) fn keepalive() -> Vec<u8> {
     of_static(subscribe_static_response::Response::Keepalive(
         subscribe_static_response::Keepalive {},
     ))
 }
 
-/// The first frame of a bidirectional stream.
+/// Encodes the Started frame that opens a bidirectional stream.
 pub(super) fn started(keepalive_interval_ms: u32) -> Vec<u8> {
     of(subscribe_response::Response::Started(
         subscribe_response::Started {
@@ -31,19 +31,19 @@ pub(super) fn started(keepalive_interval_ms: u32) -> Vec<u8> {
     ))
 }
 
-/// Acknowledges an update.
+/// Encodes the Applied frame that acknowledges the update `id`.
 pub(super) fn applied(id: u64, added_targets: Vec<CatchupTarget>) -> Vec<u8> {
     of(subscribe_response::Response::Applied(
         subscribe_response::Applied { id, added_targets },
     ))
 }
 
-/// Sent when a bidirectional stream is idle.
+/// Encodes the Ping frame that is sent when a bidirectional stream is idle.
 pub(super) fn ping(nonce: u64) -> Vec<u8> {
     of(subscribe_response::Response::Ping(Ping { nonce }))
 }
 
-/// Answers a client's Ping.
+/// Encodes the Pong frame that replies to a client's Ping.
 pub(super) fn pong(nonce: u64) -> Vec<u8> {
     of(subscribe_response::Response::Pong(Pong { nonce }))
 }

@@ -1,36 +1,42 @@
-//! Decides what becomes of a stream whose caller has no memory for its envelopes (docs/decisions/0047-who-pays.md).
+//! Handles a stream whose caller has no memory quota left for its envelopes
+//! (docs/decisions/0047-who-pays.md).
 //!
-//! A burst fills the queues of all streams on a topic before any client can read, so at that moment a stalled stream
-//! looks like one that is read. So a stream without room *lags*: it skips the envelopes, and reads them later as history.
-//! It ends only if its client takes nothing while a full queue's bytes arrive, or if no room comes free.
+//! A burst fills the queues of all streams on a topic before any client can read, so at that moment a stalled
+//! stream is indistinguishable from a healthy one. A stream that runs out of memory therefore *lags*: it
+//! skips the envelopes and reads them later as history. It ends only if its client reads nothing while a full
+//! queue's worth of bytes arrives, or if no memory becomes available.
 
 use conclave_grpc_web::Status;
 
 use crate::status;
 
-/// The pause between two attempts to get room for a read, in milliseconds.
+/// The delay between attempts to reserve memory for a history read, in milliseconds.
 const PAUSE_MS: u32 = 100;
-/// How often a waiting stream tries to evict, in milliseconds.
+/// How often a stream that is waiting for memory tries to evict others, in milliseconds.
 const EVICTION_INTERVAL_MS: u32 = 1_000;
-/// How long a stream waits for room, in milliseconds. A call waits as long.
+/// How long a stream waits for memory before it fails, in milliseconds. Calls use the same timeout.
 const WAIT_MS_MAX: u32 = 5_000;
 
-/// How far one stream has fallen behind.
+/// Tracks how far a stream has fallen behind for lack of memory.
 #[derive(Debug, Default)]
 pub(super) struct Lag {
     phase: Phase,
-    /// The new envelopes, queued or skipped, since the client last took any of its waiting output.
+    /// The total size of the new envelopes, queued or skipped, that have arrived since the client last read
+    /// any pending output.
     unread_bytes: usize,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 enum Phase {
-    /// Everything has found room, or has been read since.
+    /// Every envelope either fitted in memory or has since been read as history.
     #[default]
     CaughtUp,
-    /// `bytes` is the most that found no room. Each read first reserves as much, so that its page is not read in vain.
+    /// The stream is reading the envelopes that it skipped. `bytes` is the size of the largest allocation
+    /// that failed. Each read reserves that much memory first, so that its page does not have to be
+    /// discarded.
     Reading { bytes: usize },
-    /// That reservation has failed.
+    /// The stream failed to reserve `bytes` of memory for its next read, and has been retrying for
+    /// `waited_ms`.
     Waiting { bytes: usize, waited_ms: u32 },
 }
 
@@ -39,7 +45,7 @@ impl Lag {
         self.reservation_bytes().is_some()
     }
 
-    /// What the next read must reserve, if the stream lags.
+    /// Returns how much memory the next history read must reserve, or `None` if the stream is not lagging.
     pub(super) fn reservation_bytes(&self) -> Option<usize> {
         match self.phase {
             Phase::CaughtUp => None,
@@ -47,7 +53,8 @@ impl Lag {
         }
     }
 
-    /// Records that an envelope or a page of `refused_bytes` found no room.
+    /// Records that an envelope or page of size `refused_bytes` did not fit in memory, which makes the stream
+    /// lag.
     pub(super) fn refused(&mut self, refused_bytes: usize) {
         match &mut self.phase {
             Phase::CaughtUp => self.phase = Phase::Reading { bytes: refused_bytes },
@@ -55,14 +62,15 @@ impl Lag {
         }
     }
 
-    /// Records that a read has its reservation.
+    /// Records that memory was successfully reserved for a history read.
     pub(super) fn reserved(&mut self) {
         if let Phase::Waiting { bytes, .. } = self.phase {
             self.phase = Phase::Reading { bytes };
         }
     }
 
-    /// Records that a reservation has failed. Returns the milliseconds until [`Lag::end_pause`].
+    /// Records that reserving memory for a read failed. Returns how many milliseconds to wait before calling
+    /// [`Lag::end_pause`].
     pub(super) fn begin_pause(&mut self) -> u32 {
         if let Phase::Reading { bytes } = self.phase {
             self.phase = Phase::Waiting { bytes, waited_ms: 0 };
@@ -70,7 +78,8 @@ impl Lag {
         PAUSE_MS
     }
 
-    /// Returns the bytes to evict for, if it is time to try that.
+    /// Ends one pause in the wait for memory. If an eviction attempt is due, returns the number of bytes that
+    /// it should free.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the stream has waited too long.
@@ -95,12 +104,14 @@ impl Lag {
         self.unread_bytes = 0;
     }
 
-    /// Records that a new envelope of `bytes` came while output waited for the client.
+    /// Records that a new envelope of size `bytes` arrived while earlier output was still waiting for the
+    /// client.
     pub(super) fn arrived_unread(&mut self, bytes: usize) {
         self.unread_bytes = self.unread_bytes.saturating_add(bytes);
     }
 
-    /// Whether a queue of `queue_bytes_max` would have overflowed by now, if nothing had been skipped.
+    /// Returns whether the stream is lagging so far that a queue of `queue_bytes_max` would have overflowed
+    /// had no envelopes been skipped.
     pub(super) fn is_too_far_behind(&self, queue_bytes_max: usize) -> bool {
         self.is_lagging() && self.unread_bytes > queue_bytes_max
     }

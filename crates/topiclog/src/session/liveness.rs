@@ -1,4 +1,5 @@
-//! Decides when to send a keepalive or Ping, and tracks whether the client responds. The caller supplies the time.
+//! Decides when to send a keepalive or Ping, and tracks whether the client responds. The caller supplies the
+//! time.
 
 /// The action to take when the keepalive timer fires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,15 +19,16 @@ pub(super) struct Liveness {
     taken_ns: u64,
     last_nonce: u64,
     ping: Option<Ping>,
-    /// Consecutive checks that found queued frames, since the client last took one.
+    /// The number of consecutive stall checks that have found queued frames since the client last took a
+    /// frame.
     unread_checks: u32,
 }
 
-/// A Ping that is not answered.
+/// A Ping that the client has not yet answered.
 #[derive(Clone, Copy, Debug)]
 struct Ping {
     nonce: u64,
-    /// Whether the Ping has left the queue. The client cannot answer earlier.
+    /// Whether the Ping has left the output queue. The client cannot reply until it has.
     is_sent: bool,
 }
 
@@ -59,7 +61,8 @@ impl Liveness {
         }
     }
 
-    /// Starts a Ping and returns its nonce, unless an earlier Ping is unanswered (API-257).
+    /// Records a new Ping and returns its nonce, or returns `None` if an earlier Ping is still unanswered
+    /// (API-257).
     pub(super) fn start_ping(&mut self) -> Option<u64> {
         if self.ping.is_some() {
             return None;

@@ -1,9 +1,10 @@
-//! The state machine of a client's stream. It receives messages from the client and the shards, and produces response
-//! frames and messages to shards. It has no I/O or clock. Start at `receive_client` and `receive`.
+//! The state machine for a client's stream. It receives messages from the client and the shards, and produces
+//! response frames and messages to shards. It does no I/O and has no clock. Start at `receive_client` and
+//! `receive`.
 //!
-//! Updates are applied one at a time. The added topics are registered with their shards, which then read and report the
-//! topics' heads. The update is acknowledged when all heads have arrived (API-252). `catch_up` handles delivery.
-//! SubscribeStatic is the special case of a single update, acknowledged by Started.
+//! Updates are applied one at a time. The added topics are registered with their shards, which then read and
+//! report the topics' heads. The update is acknowledged once all heads have arrived (API-252). `catch_up`
+//! handles delivery. SubscribeStatic is the special case of a single update, acknowledged by Started.
 
 use bytes::Bytes;
 use conclave_envelope::{
@@ -123,7 +124,7 @@ impl Session {
         Ok(session)
     }
 
-    /// Whether Started was queued.
+    /// Returns whether the Started frame has been queued.
     pub(super) fn is_started(&self) -> bool {
         self.is_started
     }
@@ -133,7 +134,8 @@ impl Session {
         self.router_instance.as_deref()
     }
 
-    /// Takes the messages to send, each with the index of its shard.
+    /// Takes the encoded messages to send to shards, each with the index of the link (shard connection) to
+    /// send it on.
     pub(super) fn take_outbox(&mut self) -> Vec<(usize, Vec<u8>)> {
         let mut messages = self.outbox.take();
         for (_, message) in &mut messages {
@@ -142,7 +144,8 @@ impl Session {
         messages
     }
 
-    /// Takes the shards to connect to. Their links are indexed from 0 in the order returned, across all calls.
+    /// Takes the shards that the driver must connect to. The connections (*links*) are indexed from 0 in the
+    /// order in which the shards are returned, across all calls.
     pub(super) fn take_connects(&mut self) -> Vec<u32> {
         self.registrar.take_unconnected()
     }
@@ -151,7 +154,7 @@ impl Session {
         !self.output.is_empty()
     }
 
-    /// Whether the client has ended its requests and taken the last frame (API-259).
+    /// Returns whether the client has finished sending requests and has taken the last frame (API-259).
     pub(super) fn is_finished(&self) -> bool {
         self.updates.is_ended && self.output.is_empty()
     }
@@ -161,7 +164,7 @@ impl Session {
         self.updates.has_room()
     }
 
-    /// Takes the next frame, which may make room to read more history.
+    /// Takes the next response frame, and starts another history read if that frees enough queue space.
     pub(super) fn pop_frame(&mut self, now_ns: u64) -> Option<Vec<u8>> {
         let frame = self.output.pop_frame();
         self.memory
@@ -198,7 +201,8 @@ impl Session {
         }
     }
 
-    /// Marks the end of the requests. The stream ends once its updates are applied (API-259), or on an error.
+    /// Signals that the client will send no more requests. The stream ends once its pending updates are
+    /// applied (API-259), or on an error.
     pub(super) fn end_requests(&mut self) -> Result<(), Status> {
         self.updates.push(Waiting::End);
         self.advance()
@@ -222,8 +226,8 @@ impl Session {
         Ok(())
     }
 
-    /// Queues a keepalive or Ping if one is due. Returns the milliseconds until the next check. An error ends the
-    /// stream.
+    /// Queues a keepalive or Ping if one is due. Returns the milliseconds until the next check. An error ends
+    /// the stream.
     pub(super) fn check_silence(&mut self, now_ns: u64) -> Result<u32, Status> {
         if self.has_frame() || !self.is_started || self.updates.is_ending {
             // A keepalive is useless if the client is not reading or can no longer answer.
@@ -243,13 +247,14 @@ impl Session {
         Ok(self.keepalive_interval_ms)
     }
 
-    /// The nonce of the Ping that the client has to answer.
+    /// Returns the nonce of the Ping that is awaiting the client's Pong, if any.
     pub(super) fn awaited_pong(&self) -> Option<u64> {
         self.liveness.awaited()
     }
 
-    /// Handles the timeout of the Ping with this nonce. Returns `true` to wait again, which happens if reading requests
-    /// is paused or the client has ended its requests.
+    /// Handles the timeout of the Ping with this nonce. Returns `true` if the timeout should be restarted,
+    /// because reading requests is paused or the client has finished sending requests, and `false` if the
+    /// Ping was answered.
     ///
     /// # Errors
     /// DEADLINE_EXCEEDED if the Ping is unanswered for any other reason (API-257).
@@ -266,8 +271,8 @@ impl Session {
     /// Checks for stalled shards and a stalled client. Called every [`STALL_CHECK_MS`].
     ///
     /// # Errors
-    /// UNAVAILABLE if a request to a shard has been pending since the previous check. RESOURCE_EXHAUSTED if the client
-    /// has left frames unread for the Pong timeout.
+    /// UNAVAILABLE if a request to a shard has been pending since the previous check. RESOURCE_EXHAUSTED if
+    /// the client has left frames unread for the Pong timeout.
     pub(super) fn check_waiting(&mut self) -> Result<(), Status> {
         let is_read_stalled = self
             .read
@@ -279,7 +284,8 @@ impl Session {
         self.check_unread()
     }
 
-    /// Checks for a stalled client. Called every [`STALL_CHECK_MS`], even on a failed stream that still has frames.
+    /// Checks for a stalled client. Called every [`STALL_CHECK_MS`], even on a failed stream that still has
+    /// frames.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the client has left frames unread for the Pong timeout. The frames are dropped.

@@ -1,4 +1,4 @@
-//! Counts a session's topics and queues against its caller's quota of the isolate's memory.
+//! Accounts for a session's topics and queues against its caller's quota of the isolate's memory.
 
 use std::rc::Weak;
 
@@ -10,21 +10,24 @@ use conclave_limits::{Evictable, Eviction, Lease};
 use super::{lag::Lag, machine::Session};
 use crate::status;
 
-/// Memory is counted in blocks of this size, so that most frames leave the lease unchanged.
+/// The granularity of memory accounting. Rounding to whole blocks means that most frames leave the lease
+/// unchanged.
 const BLOCK_BYTES: usize = 4_096;
-/// The size of a session without topics.
+/// The memory used by a session with no topics.
 const SESSION_BYTES: usize = 2_560;
-/// A session reads history ahead of its client only while its caller has room for this many pages.
+/// The free memory quota, in pages, that a caller needs for its session to read history ahead of the client.
 const READ_AHEAD_PAGES: usize = 6;
 
-/// The most that a response body gets at once. The runtime never gives back bytes that wait for the network.
+/// Maximum bytes written to a response body at a time. Writes are kept small because bytes that the runtime
+/// has buffered for the network cannot be reclaimed.
 const PIECE_BYTES: usize = 64 << 10;
 
-/// The size of an isolate's pool for history reads. A page's size is unknown until it arrives, so the pool limits their
-/// number: 7 for one caller and about 21 in all. Its reserve gives 16 more callers one read each.
+/// The capacity of an isolate's pool for history reads. A page's size is unknown until it arrives, so the
+/// pool limits the number of concurrent reads instead: 7 per caller and about 21 in total. Its reserve allows
+/// 16 more callers one read each.
 pub(crate) const READ_POOL_UNITS: u64 = 128;
 const UNITS_PER_READ: u64 = 6;
-/// The longest pause between two attempts to start a read, in milliseconds.
+/// The longest backoff between attempts to acquire a slot for a history read, in milliseconds.
 const READ_PAUSE_MS_MAX: u32 = 250;
 
 #[derive(Debug, Default)]
@@ -35,27 +38,32 @@ enum Unsent {
     Evicted,
 }
 
-/// What a session has acquired. The default is not counted.
+/// A session's leases on the isolate's memory and history-read pools. The default value is not counted
+/// against any pool.
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
     lease: Lease,
     read: Lease,
     read_pause_ms: u32,
-    /// The part of `lease` that is reserved for the page of a lagging stream. A multiple of [`BLOCK_BYTES`].
+    /// The portion of `lease` that is reserved for a lagging stream's next page of history. Always a multiple
+    /// of [`BLOCK_BYTES`].
     reserved_bytes: usize,
     pub(super) lag: Lag,
-    /// The caller that holds the leases. A shard charges the same one for archived bodies.
+    /// The id of the caller that holds the leases. Shards charge the same caller for loading archived bodies.
     pub(super) holder: String,
-    /// The last frame that the transport took. It is sent when the transport asks for the next one.
+    /// The size of the last frame that the transport took. The frame counts as sent once the transport polls
+    /// for the next one.
     sending_bytes: usize,
-    /// The part of that frame that a response body has not taken yet.
+    /// The remainder of the frame being sent, which has not yet been written to the response body.
     unsent: Unsent,
-    /// Since when output has waited without the transport taking any.
+    /// The time since which output has been waiting without the transport taking any of it, or `None` if no
+    /// output is waiting.
     unread_since_ns: Option<u64>,
 }
 
 impl Memory {
-    /// Takes empty leases on the isolate's memory and on its history reads.
+    /// Creates a session's memory accounting from two empty leases: `lease` on the isolate's memory, and
+    /// `read` on its pool for history reads.
     pub(crate) fn new(lease: Lease, read: Lease, holder: String) -> Self {
         Self {
             lease,
@@ -65,7 +73,8 @@ impl Memory {
         }
     }
 
-    /// Takes a slot among the isolate's history reads, or returns the milliseconds until the next attempt.
+    /// Acquires a slot in the isolate's pool for history reads, or returns how many milliseconds to wait
+    /// before retrying.
     fn take_read_slot(&mut self) -> Result<(), u32> {
         if self.read.try_resize(UNITS_PER_READ, 0) || self.read.try_resize(1, 0) {
             self.read_pause_ms = 0;
@@ -75,7 +84,7 @@ impl Memory {
         Err(self.read_pause_ms)
     }
 
-    /// Returns the slot of a read, and a reservation that no page has used.
+    /// Releases the history read's slot, along with any memory that was reserved for its page but not used.
     pub(super) fn end_read(&mut self) {
         if self.reserved_bytes > 0 {
             let reserved_bytes = std::mem::take(&mut self.reserved_bytes) as u64;
@@ -95,14 +104,15 @@ impl Memory {
         self.unread_since_ns
     }
 
-    /// Records that the transport asked for a frame, and got one of `bytes` or none.
+    /// Records that the transport polled for a frame. `bytes` is the size of the frame that it took, or
+    /// `None` if the queue was empty.
     pub(super) fn took_frame(&mut self, bytes: Option<usize>, now_ns: u64) {
         self.sending_bytes = bytes.unwrap_or(0);
         self.unread_since_ns = bytes.map(|_| now_ns);
         self.lag.client_read();
     }
 
-    /// Returns the first piece of `chunk`, and keeps the rest for [`Memory::next_piece`].
+    /// Returns up to `PIECE_BYTES` from the start of `chunk`, and keeps the rest for [`Memory::next_piece`].
     pub(super) fn first_piece(&mut self, mut chunk: Bytes) -> Bytes {
         if chunk.len() <= PIECE_BYTES {
             return chunk;
@@ -112,8 +122,10 @@ impl Memory {
         piece
     }
 
+    /// Returns the next piece of the partially sent frame, or `None` if nothing is left of it.
+    ///
     /// # Errors
-    /// RESOURCE_EXHAUSTED if the rest was evicted.
+    /// RESOURCE_EXHAUSTED if the rest of the frame was evicted.
     pub(super) fn next_piece(&mut self, now_ns: u64) -> Result<Option<Bytes>, Status> {
         match std::mem::take(&mut self.unsent) {
             Unsent::Nothing => Ok(None),
@@ -126,7 +138,7 @@ impl Memory {
         }
     }
 
-    /// Returns the leases, and drops the rest of a frame that is half sent.
+    /// Releases the leases, and drops the remainder of any partially sent frame.
     pub(super) fn release(&mut self) {
         let unsent = match self.unsent {
             Unsent::Nothing => Unsent::Nothing,
@@ -144,16 +156,16 @@ impl Memory {
 }
 
 impl Session {
-    /// Whether the session has a frame, or the rest of one, for its client.
+    /// Returns whether the session has a queued or partially sent frame for its client.
     pub(super) fn has_unsent(&self) -> bool {
         self.has_frame() || matches!(self.memory.unsent, Unsent::Rest(_))
     }
 
-    /// Acquires the memory that the session uses now.
+    /// Resizes the memory lease to match the session's current usage, evicting others if necessary.
     ///
     /// # Errors
-    /// RESOURCE_EXHAUSTED if the caller has no room for its topics, requests or control frames. Envelopes cannot cause
-    /// this, because they acquire their memory before they are queued.
+    /// RESOURCE_EXHAUSTED if the session's topics, requests or control frames exceed the memory available to
+    /// the caller. Envelopes cannot cause this, because their memory is acquired before they are queued.
     pub(super) fn check_memory(&mut self, now_ns: u64) -> Result<(), Status> {
         if self.has_frame() {
             self.memory.unread_since_ns.get_or_insert(now_ns);
@@ -165,9 +177,10 @@ impl Session {
         Err(status::busy("memory"))
     }
 
-    /// Acquires the memory to queue `bytes` of envelopes. With `false`, the stream lags, and must read them later.
+    /// Acquires the memory to queue `bytes` of envelopes. Returns `false` if there is not enough, in which
+    /// case the stream lags and must read the envelopes later as history.
     pub(super) fn admit(&mut self, bytes: usize, now_ns: u64) -> bool {
-        // Planning an eviction is costly, so a stream that lags leaves it to its timer.
+        // Planning an eviction is expensive, so a lagging stream only attempts it from its retry timer.
         let has_room = match self.memory.lag.is_lagging() {
             true => self.grow(bytes),
             false => self.grow_evicting(bytes, now_ns),
@@ -178,16 +191,17 @@ impl Session {
         has_room
     }
 
-    /// As [`Session::admit`], for the answer to a read, which uses that read's reservation.
+    /// Like [`Session::admit`], but for a page of history, which may use the memory reserved for its read.
     pub(super) fn admit_page(&mut self, bytes: usize, now_ns: u64) -> bool {
         self.memory.reserved_bytes = 0;
         self.admit(bytes, now_ns)
     }
 
-    /// Counts a new envelope of `bytes`, whether it was queued or skipped.
+    /// Records the arrival of a new envelope of size `bytes`, whether queued or skipped, and checks that the
+    /// client is keeping up.
     ///
     /// # Errors
-    /// RESOURCE_EXHAUSTED if the client is too far behind. The frames are dropped.
+    /// RESOURCE_EXHAUSTED if the client is too far behind. The queued frames are dropped.
     pub(super) fn check_lag(&mut self, bytes: usize) -> Result<(), Status> {
         if self.has_frame() || self.memory.sending_bytes > 0 {
             self.memory.lag.arrived_unread(bytes);
@@ -198,7 +212,8 @@ impl Session {
         Ok(())
     }
 
-    /// Acquires what a read of history needs, or returns the milliseconds until [`Session::resume_reads`].
+    /// Acquires a slot for a history read and, if the stream is lagging, reserves memory for the page. On
+    /// failure, returns how many milliseconds to wait before calling [`Session::resume_reads`].
     pub(super) fn begin_read(&mut self) -> Result<(), u32> {
         if let Some(bytes) = self.memory.lag.reservation_bytes() {
             if !self.grow(bytes) {
@@ -210,23 +225,25 @@ impl Session {
         self.memory.take_read_slot()
     }
 
-    /// Tries a delayed read again.
+    /// Retries a delayed history read.
     ///
     /// # Errors
-    /// RESOURCE_EXHAUSTED if it has waited too long for memory.
+    /// RESOURCE_EXHAUSTED if the stream has waited too long for memory.
     pub(super) fn resume_reads(&mut self, now_ns: u64) -> Result<(), Status> {
         if let Some(bytes) = self.memory.lag.end_pause()?
             && self.grow_evicting(bytes, now_ns)
         {
-            // The read takes this room at once, if it is still due.
+            // Shrink the lease again. If the read is still needed, it reserves the freed memory immediately
+            // below.
             self.count_memory();
         }
         self.plan_reads();
         Ok(())
     }
 
-    /// Grows the lease for `bytes` more output. It must leave as much room as the whole queue takes, so the longest
-    /// queues of a caller stop growing first.
+    /// Tries to grow the memory lease for `bytes` more output, and returns whether it succeeded. The caller
+    /// must be left with at least as much free quota as the whole queue occupies, so that its longest queues
+    /// stop growing first.
     fn grow(&mut self, bytes: usize) -> bool {
         let units = self.memory_bytes(bytes);
         let spare = self.output.bytes() + bytes;
@@ -238,10 +255,13 @@ impl Session {
         self.resize_evicting(self.memory_bytes(bytes), spare as u64, now_ns)
     }
 
-    /// It may evict readers that stalled before this session's client did, and those of a caller that holds more.
+    /// Resizes the memory lease to `units` with `spare` quota left over, and returns whether it succeeded. If
+    /// necessary, evicts readers that stalled before this session's client did, and readers of a caller that
+    /// holds more memory.
     fn resize_evicting(&mut self, units: u64, spare: u64, now_ns: u64) -> bool {
         let read_ns = self.memory.unread_since_ns.unwrap_or(now_ns);
-        // A stream that is behind itself is no reason to end another one without its status.
+        // A stream that has a backlog itself may only evict queues. Dropping another stream's half-sent frame
+        // would end that stream without a status.
         let most = if spare.max(self.output.bytes() as u64) > STREAM_FRAME_BYTES {
             Eviction::Queue
         } else {
@@ -259,14 +279,15 @@ impl Session {
         }
     }
 
-    /// Whether to read a page of history now. A session whose client waits for a frame always may.
+    /// Returns whether there is enough queue space and memory to read a page of history now. Always true if
+    /// the client is waiting for a frame.
     pub(super) fn may_read_ahead(&self, page_bytes: usize) -> bool {
         let is_drained = self.output.is_empty() && self.memory.sending_bytes < BLOCK_BYTES;
         self.output.has_room_for_history(page_bytes)
             && (is_drained || self.memory.lease.room() >= (READ_AHEAD_PAGES * page_bytes) as u64)
     }
 
-    /// The size of the lease, with `more_bytes` of output.
+    /// Returns the lease size that the session would need with `more_bytes` of additional output.
     fn memory_bytes(&self, more_bytes: usize) -> u64 {
         let requests = self.updates.waiting_bytes;
         let responses =

@@ -1,17 +1,19 @@
-//! A client's Subscribe or SubscribeStatic stream. It runs in the Worker and connects to the shards of its topics.
+//! A client's Subscribe or SubscribeStatic stream. It runs in the Worker and connects to the shards that
+//! store its topics.
 //!
 //! - `machine`: the state machine, without I/O. Start here;
 //! - `driver`: the I/O and timers;
 //! - `registering`, `registrar`: register topics with the shards;
 //! - `catch_up`: delivers history and new envelopes;
 //! - `charges`: applies the caller's rate limits;
-//! - `memory`, `slots`: count the session's memory, and store its topics compactly;
-//! - `lag`: decides whether a stream without memory waits or ends;
-//! - `muting`: stops the shard's pushes on a flooded topic, until the stream has caught up;
-//! - `outbox`: queues messages to the shards, with pauses for other calls;
-//! - `pending_publishes`: the client's publishes that wait on the connections to the shards;
+//! - `memory`, `slots`: account for the session's memory, and store its topics compactly;
+//! - `lag`: decides whether a stream that is short of memory waits or ends;
+//! - `muting`: stops a shard's pushes on a flooded topic until the stream has caught up;
+//! - `outbox`: queues messages to the shards, yielding periodically so that other calls can run;
+//! - `pending_publishes`: the client's publishes that are pending on the shard connections;
 //! - `output`, `frames`: the bounded queue to the client, and the control frames;
-//! - `registrations`, `updates`, `liveness`, `frame_limiter`: topics, pending updates, keepalives and rate limits.
+//! - `registrations`, `updates`, `liveness`, `frame_limiter`: topics, pending updates, keepalives and rate
+//!   limits.
 
 mod catch_up;
 mod charges;
@@ -45,15 +47,16 @@ pub(crate) use charges::Charges;
 pub use driver::{Requests, ShardLinks};
 pub(crate) use driver::{open_bidirectional, open_static};
 
-// The ends of error messages by which the metrics tell why a stream ended.
+// Error message suffixes that the metrics match on to classify why a stream ended.
 pub(crate) const NOT_READING: &str = "the client does not read what is delivered";
 pub(crate) const NO_PONG: &str = "the client does not answer a Ping";
 pub(crate) const TOO_MANY_FRAMES: &str = "frames came than the stream may get";
 
-/// A source of frames other than shards, such as the health Watch.
+/// A stream of encoded response frames that does not come from the shards, such as the health service's
+/// Watch.
 pub(crate) type Frames = Pin<Box<dyn Stream<Item = Result<Vec<u8>, Status>>>>;
 
-/// A running stream. Dropping it closes all its shard connections immediately.
+/// A running response stream to a client. Dropping it closes all its shard connections immediately.
 pub struct StreamSession<P: Platform> {
     source: Source<P>,
     count: Option<OpenStream>,
@@ -88,13 +91,14 @@ impl<P: Platform> StreamSession<P> {
         self
     }
 
-    /// The value of the response header `conclave-router-instance`, where one is known.
+    /// Returns the value for the `conclave-router-instance` response header, if it is known.
     #[must_use]
     pub fn router_instance(&self) -> Option<&str> {
         self.router_instance.as_deref()
     }
 
-    /// Whether only the final status is left, so the caller can call [`StreamSession::next`] without waiting for room.
+    /// Returns whether only the final status remains, in which case the caller can call
+    /// [`StreamSession::next`] regardless of backpressure.
     #[must_use]
     pub fn is_spent(&self) -> bool {
         match &self.source {
@@ -103,8 +107,9 @@ impl<P: Platform> StreamSession<P> {
         }
     }
 
-    /// Returns the first piece of a `chunk` that a response body has made from frames. The session keeps the rest, where
-    /// it can be evicted. Take it with [`StreamSession::next_piece`] before the next frame.
+    /// Splits off and returns the first piece of `chunk`, which the response body has assembled from this
+    /// stream's frames. The session holds the remainder, so that it can be evicted under memory pressure.
+    /// Drain the remainder with [`StreamSession::next_piece`] before taking the next frame.
     #[must_use]
     pub fn first_piece(&self, chunk: Bytes) -> Bytes {
         match &self.source {
@@ -113,10 +118,12 @@ impl<P: Platform> StreamSession<P> {
         }
     }
 
-    /// Returns the next piece of that chunk, or `None` after the last.
+    /// Returns the next piece of the chunk that was passed to `first_piece`, or `None` once all of it has
+    /// been returned.
     ///
     /// # Errors
-    /// RESOURCE_EXHAUSTED if the rest was evicted. No frame can follow half a frame, so the transport must break off.
+    /// RESOURCE_EXHAUSTED if the remainder was evicted. Nothing can follow a truncated frame, so the
+    /// transport must abort the response.
     pub fn next_piece(&mut self) -> Result<Option<Bytes>, Status> {
         let Source::Shards(driver) = &self.source else {
             return Ok(None);
@@ -126,8 +133,8 @@ impl<P: Platform> StreamSession<P> {
         })
     }
 
-    /// Yields the encoded response messages, then the error if there is one, then `None`. Cancelling the future loses
-    /// no frame.
+    /// Yields the encoded response messages, then the error if there is one, then `None`. Cancel-safe:
+    /// dropping the future never loses a frame.
     pub async fn next(&mut self) -> Option<Result<Vec<u8>, Status>> {
         let next = match &mut self.source {
             Source::Shards(driver) => poll_fn(|context| driver.poll_next(context)).await,

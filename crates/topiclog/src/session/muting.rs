@@ -1,20 +1,23 @@
-//! Stops a shard from sending new envelopes that a stream can only skip (docs/decisions/0047-who-pays.md).
+//! Stops a shard from pushing new envelopes that a stream would only skip (docs/decisions/0047-who-pays.md).
 //!
-//! A topic that is behind reads its new envelopes later, as history. So a stream that has skipped much *mutes* the topic: it
-//! removes it at the shard, and registers it again when it has caught up. The head in that answer covers the time between.
+//! A topic that is behind skips new envelopes and reads them later as history. Once a stream has skipped a
+//! lot of data, it *mutes* the topic: it unregisters the topic at the shard, and registers it again after
+//! catching up. The head in the registration response reveals any envelopes stored in between.
 //!
-//! A muted topic is always behind, so a read will come that unmutes it.
+//! A muted topic is always behind, so a later read is guaranteed to unmute it.
 
 use super::{machine::Session, registrar::Change, registrations::RegistrationId};
 
-/// Decides when to mute. One count serves all topics of a stream, because a flooded topic is the most likely to fill it.
+/// A count of skipped bytes that decides when to mute a topic (stop its pushes). All of a stream's topics
+/// share one counter, because a flooded topic is the most likely to take it over the threshold.
 #[derive(Debug, Default)]
 pub(super) struct Skipped {
     bytes: usize,
 }
 
 impl Skipped {
-    /// Counts an envelope of `bytes`. Returns true once for each half queue, so that ordinary catching up costs no request.
+    /// Counts a skipped envelope of size `bytes`, and returns whether to mute its topic. Returns `true` only
+    /// once per half a queue of skipped bytes, so that ordinary catch-up causes no extra requests.
     fn should_mute(&mut self, bytes: usize, queue_bytes_max: usize) -> bool {
         self.bytes += bytes;
         let is_due = self.bytes >= queue_bytes_max / 2;
@@ -26,9 +29,11 @@ impl Skipped {
 }
 
 impl Session {
-    /// Counts `bytes` that the shard has sent in vain for this registration, and mutes it if they are too many.
+    /// Counts `bytes` that the shard pushed for this registration but the stream skipped. If too much has
+    /// been skipped, mutes the topic by unregistering it at the shard.
     ///
-    /// A muted topic can be muted again, because a request with the whole set registers it too.
+    /// A topic that is already muted may need muting again, because resending the session's whole topic set
+    /// registers muted topics too.
     pub(super) fn mute_if_flooded(&mut self, id: RegistrationId, bytes: usize) {
         if !self.skipped.should_mute(bytes, self.output.bytes_max()) {
             return;

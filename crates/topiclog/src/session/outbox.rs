@@ -1,22 +1,24 @@
-//! Queues a session's messages to its shards, and makes a busy session pause.
+//! Queues a session's messages to its shards, and makes a busy session yield to other calls.
 //!
-//! Where the Worker and the shards share a thread, as in workerd, their messages never touch the network. A session
-//! that sends each request as soon as the last one is answered keeps that thread from accepting any other call. So the
-//! outbox counts the work the session causes. At a limit it sends nothing until the driver has waited for a timer.
+//! When the Worker and the shards share a thread, as in workerd, their messages never touch the network. A
+//! session that sends each request as soon as the previous response arrives would stop that thread from
+//! accepting any other call. The outbox therefore counts the work that the session causes, and at a threshold
+//! holds back its messages until the driver has waited on a timer.
 
 use std::collections::VecDeque;
 
 use conclave_proto::conclave::internal::v1::{ToShard, from_shard::Page, to_shard::Message};
 use prost::Message as _;
 
-/// The work after which a session pauses. One unit is a topic registered or removed, or an envelope read.
+/// The units of work after which a session pauses to let other calls run. One unit is a topic registered or
+/// removed, or an envelope read.
 const WORK_PER_PAUSE: usize = 1_024;
-/// The work of a message itself, so that many small reads also lead to a pause.
+/// The fixed cost of each message in units of work, so that many small reads also trigger a pause.
 const WORK_PER_MESSAGE: usize = 16;
-/// Each block of this many bytes in an envelope adds one unit of work.
+/// The number of envelope bytes that count as one additional unit of work.
 const BYTES_PER_WORK: usize = 1_024;
 
-/// Messages for shards, each with the index of its link, in the order they are sent.
+/// A FIFO queue of messages for shards, each with the index of its link (shard connection).
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     messages: VecDeque<(usize, Message)>,
@@ -49,14 +51,16 @@ impl Outbox {
         taken
     }
 
-    /// Counts the work of a read, which only its answer shows.
+    /// Adds the envelopes in `page` to the work done since the last pause. The cost of a read is only known
+    /// once its response arrives.
     pub(super) fn count_page(&mut self, page: &Page) {
         for stored in page.runs.iter().flat_map(|run| &run.envelopes) {
             self.work_since_pause += 1 + stored.envelope.len() / BYTES_PER_WORK;
         }
     }
 
-    /// Whether a message waits for [`Outbox::end_pause`].
+    /// Returns whether the work limit has been reached and messages are being held back until
+    /// [`Outbox::end_pause`] is called.
     pub(super) fn needs_pause(&self) -> bool {
         self.work_since_pause >= WORK_PER_PAUSE && !self.messages.is_empty()
     }

@@ -1,7 +1,7 @@
 //! The bounded queue of a stream's output. `pop_frame` packs envelopes into a frame when the client takes it.
 //!
-//! A *run* is a series of envelopes from one topic. Several runs can share a frame, but a run is never split. Runs are
-//! sent in queue order, which preserves fairness between topics (API-261).
+//! A *run* is a series of envelopes from one topic. Several runs can share a frame, but a run is never split.
+//! Runs are sent in queue order, which preserves fairness between topics (API-261).
 
 use std::collections::VecDeque;
 
@@ -21,10 +21,10 @@ const HISTORY_PART: usize = 2;
 /// Maximum envelopes per frame. Published browser clients end the stream if a frame has more.
 pub const FRAME_ENVELOPES_MAX: u32 = 128;
 
-/// Bytes that a frame adds to its envelopes: two tags and two lengths.
+/// The bytes that a frame needs in addition to its envelopes: two protobuf tags and two lengths.
 const FRAME_OVERHEAD_BYTES: usize = 12;
 
-/// Which stream the frames are for.
+/// The kind of stream that frames are encoded for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     /// SubscribeStatic.
@@ -37,7 +37,7 @@ pub(super) enum Kind {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Frame {
     pub(super) bytes: Vec<u8>,
-    /// Set for a Ping: its nonce.
+    /// The nonce, if this frame is a Ping.
     pub(super) ping: Option<u64>,
 }
 
@@ -45,7 +45,7 @@ pub(super) struct Frame {
 enum Item {
     /// An already encoded frame.
     Frame(Frame),
-    /// One run and its length inside a frame.
+    /// A series of envelopes from one topic, and their encoded length within a frame.
     Run(Vec<StoredEnvelope>, usize),
 }
 
@@ -60,7 +60,8 @@ pub(super) struct Output {
 }
 
 impl Output {
-    /// Creates a queue limited to `bytes_max`. Envelope frames fit both the frame budget and `max_response_bytes`.
+    /// Creates a queue that holds up to `bytes_max` bytes. Envelope frames are limited to
+    /// `STREAM_FRAME_BYTES` or `max_response_bytes`, whichever is smaller.
     pub(super) fn new(kind: Kind, bytes_max: usize, max_response_bytes: u64) -> Self {
         let to_length = |bytes: u64| usize::try_from(bytes).unwrap_or(usize::MAX);
         Self {
@@ -77,12 +78,12 @@ impl Output {
         self.kind
     }
 
-    /// The bytes in the queue.
+    /// Returns the number of queued bytes.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// The limit of [`Output::bytes`].
+    /// Returns the queue's capacity, which is the limit on [`Output::bytes`].
     pub(super) fn bytes_max(&self) -> usize {
         self.bytes_max
     }
@@ -91,7 +92,7 @@ impl Output {
         self.items.is_empty()
     }
 
-    /// Whether the queue has room for `more` bytes of history. An empty queue always has.
+    /// Returns whether the queue can accept `more` bytes of history. An empty queue always can.
     pub(super) fn has_room_for_history(&self, more: usize) -> bool {
         self.bytes == 0 || self.bytes.saturating_add(more) <= self.bytes_max / HISTORY_PART
     }
@@ -107,7 +108,7 @@ impl Output {
     /// Queues a Ping.
     ///
     /// # Errors
-    /// As [`Output::push_frame`].
+    /// Fails under the same conditions as [`Output::push_frame`].
     pub(super) fn push_ping(&mut self, bytes: Vec<u8>, nonce: u64) -> Result<(), Status> {
         self.push_ready(Frame {
             bytes,
@@ -135,13 +136,13 @@ impl Output {
         self.bytes = 0;
     }
 
-    /// Clears the queue and returns the error for a client that does not read.
+    /// Clears the queue and returns the error for a client that has stopped reading.
     pub(super) fn give_up(&mut self) -> Status {
         self.clear();
         Status::resource_exhausted(super::NOT_READING)
     }
 
-    /// Queues as many of a topic's envelopes as fit one frame, and returns their number.
+    /// Queues as many of a topic's envelopes as fit in one frame, and returns how many were queued.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the first envelope is too large for a frame.
@@ -237,7 +238,7 @@ impl Output {
     }
 }
 
-/// How many bytes an envelope takes inside a frame, its tag and length included.
+/// Returns an envelope's encoded size within a frame, including its tag and length prefix.
 fn length_in_frame(envelope: &StoredEnvelope) -> usize {
     let length = envelope.encoded_len();
     1 + encoded_len_varint(length as u64) + length

@@ -1,11 +1,11 @@
-//! Matches a shard's answers to the publishes that were sent on a session's connections.
+//! Matches shard responses to the publishes that were sent over a session's connections.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use futures_channel::oneshot;
 
-/// The publishes that wait for an answer. The transport limits how many run at once.
+/// The publishes that are awaiting a response from a shard. The transport limits how many can be in flight.
 #[derive(Debug, Default)]
 pub(super) struct PendingPublishes {
     waiting: BTreeMap<u64, oneshot::Sender<Bytes>>,
@@ -13,9 +13,9 @@ pub(super) struct PendingPublishes {
 }
 
 impl PendingPublishes {
-    /// Returns the id of a new publish, and its future answer.
+    /// Registers a new publish, and returns its id and a receiver for its response.
     pub(super) fn begin(&mut self) -> (u64, oneshot::Receiver<Bytes>) {
-        // These have passed their deadline.
+        // Drop the publishes that have timed out.
         self.waiting.retain(|_, caller| !caller.is_canceled());
         let (sender, receiver) = oneshot::channel();
         self.last_id += 1;
@@ -23,14 +23,14 @@ impl PendingPublishes {
         (self.last_id, receiver)
     }
 
-    /// Passes an answer to its caller, unless it comes too late.
+    /// Passes a shard's response to the caller of publish `id`, unless that caller has stopped waiting.
     pub(super) fn answer(&mut self, id: u64, answer: Bytes) {
         if let Some(caller) = self.waiting.remove(&id) {
             let _ = caller.send(answer);
         }
     }
 
-    /// Tells every caller that no answer will come.
+    /// Cancels all pending publishes, which notifies their callers that no response will arrive.
     pub(super) fn abandon(&mut self) {
         self.waiting.clear();
     }

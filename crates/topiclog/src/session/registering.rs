@@ -1,6 +1,7 @@
-//! Registers a session's topics with their shards, and acknowledges an update when all heads are known (API-252).
+//! Registers a session's topics with their shards, and acknowledges an update once all of its topics' heads
+//! are known (API-252).
 //!
-//! [`super::registrar`] decides the requests, and this sends them.
+//! [`super::registrar`] builds the requests, and this module sends them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,8 @@ use super::{
 };
 
 impl Session {
-    /// Removes and adds topics, and tells their shards.
+    /// Starts applying an update: removes and adds its topics, and notifies their shards. `answer` selects
+    /// the frame that acknowledges the update once the shards have reported the heads.
     pub(super) fn register(
         &mut self,
         answer: Answer,
@@ -68,13 +70,15 @@ impl Session {
         }
     }
 
-    /// Takes the heads that a shard reports. An error ends the stream.
+    /// Handles a shard's response to a Register request, recording the topic heads that it reports. An error
+    /// ends the stream.
     pub(super) fn take_registered(
         &mut self,
         link_index: usize,
         registered: Registered,
     ) -> Result<(), Status> {
-        // A stream without topics has no shard connection for a restore to close.
+        // A restore normally ends a stream by closing its shard connections, but a stream without topics has
+        // none, so check the Router instance here.
         if *self
             .router_instance
             .get_or_insert_with(|| registered.router_instance.clone())
@@ -132,7 +136,8 @@ impl Session {
         Ok(())
     }
 
-    /// Resends all topics to a shard that has forgotten them. Retries its pending read, which may be lost too.
+    /// Registers all topics again with a shard that has forgotten them, and requeues any pending read on that
+    /// shard, which may have been lost too.
     pub(super) fn reintroduce(&mut self, link_index: usize) {
         self.give_read_up(link_index);
         if let Some(request) = self.registrar.request_whole_set(link_index, &self.registrations) {

@@ -1,9 +1,10 @@
-//! Decides which Register requests a session sends, so that each shard knows the session's topics.
+//! Builds the Register requests that keep each shard informed of a session's topics.
 //!
-//! A *link* is the session's connection to one shard. Links are indexed in the order of their first use.
+//! A *link* is the session's connection to one shard. Links are indexed in order of first use.
 //!
-//! A long list goes to a shard in parts, each after the answer to the one before. The shard serves other calls in
-//! between. A shard that has restarted asks for the whole set once, and not once for each part.
+//! A long list of topics is sent in batches, each after the response to the previous one. This lets the shard
+//! serve other calls in between, and means that a restarted shard requests the whole set once rather than
+//! once per batch.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -13,30 +14,32 @@ use conclave_proto::conclave::internal::v1::{from_shard::Registered, to_shard::R
 
 use super::registrations::{RegistrationId, Registrations};
 
-/// The most topics that one message adds.
+/// Maximum topics added by one Register request.
 const REGISTER_TOPICS: usize = 2_048;
 
-/// What one update changes on one shard.
+/// The topics that one update adds and removes on one shard.
 #[derive(Debug, Default)]
 pub(super) struct Change {
     pub(super) adds: VecDeque<RegistrationId>,
     pub(super) removes: Vec<Bytes>,
 }
 
-/// A shard's answer to the request that its link waited for.
+/// The topic heads from a shard's response to a pending Register request.
 pub(super) struct Heads {
-    /// The highest sequence id of each topic in that request.
+    /// The highest sequence id of each topic in the Register request, paired with the topic's registration
+    /// id.
     pub(super) by_registration: Vec<(RegistrationId, u64)>,
-    /// The request for the list's next part. Without one, the shard has reported every head.
+    /// The request that registers the next batch of topics, or `None` once the shard has reported every
+    /// topic's head.
     pub(super) next_part: Option<Register>,
 }
 
-/// The links of one session, each with its unanswered request.
+/// Tracks a session's links (its connections to shards) and the pending Register request on each.
 #[derive(Debug, Default)]
 pub(super) struct Registrar {
     links: Vec<Link>,
     link_by_shard: HashMap<u32, usize>,
-    /// The shards of the newest links, to which the driver has yet to connect.
+    /// The shards of newly added links that the driver has yet to connect to.
     unconnected: Vec<u32>,
 }
 
@@ -47,24 +50,26 @@ struct Link {
     pending: Option<Pending>,
 }
 
-/// An unanswered request. Only one with the whole set replaces it.
+/// A Register request that is awaiting its response. It can only be superseded by a request that resends the
+/// whole topic set.
 #[derive(Debug)]
 struct Pending {
     id: u64,
     asked: Vec<RegistrationId>,
-    /// Topics that did not fit this message, or came after it. They are sent when it is answered.
+    /// Topics that did not fit in this request, or were added after it was sent. They are sent once its
+    /// response arrives.
     unsent: VecDeque<RegistrationId>,
-    /// A check for stalled shards has seen it.
+    /// Whether the request was already pending at a previous check for stalled shards.
     has_waited: bool,
 }
 
 impl Registrar {
-    /// The index of the link to `shard`, if there is one.
+    /// Returns the index of the link (connection) to `shard`, if there is one.
     pub(super) fn link_to(&self, shard: u32) -> Option<usize> {
         self.link_by_shard.get(&shard).copied()
     }
 
-    /// Like [`Self::link_to`], but adds a missing link.
+    /// Like [`Self::link_to`], but creates the link to `shard` if there is none.
     pub(super) fn ensure_link_to(&mut self, shard: u32) -> usize {
         *self.link_by_shard.entry(shard).or_insert_with(|| {
             self.unconnected.push(shard);
@@ -73,12 +78,13 @@ impl Registrar {
         })
     }
 
-    /// Takes the shards of the links that were added since the last call, in the order of their indexes.
+    /// Takes the shards whose links (connections) were added since the last call, in link index order.
     pub(super) fn take_unconnected(&mut self) -> Vec<u32> {
         std::mem::take(&mut self.unconnected)
     }
 
-    /// The request that tells a shard of `change`, which `topics` includes already. `None` if nothing can be sent yet.
+    /// Builds the request that notifies a shard of `change`, which must already be reflected in `topics`.
+    /// Returns `None` if there is nothing to send yet.
     pub(super) fn request_change(
         &mut self,
         link_index: usize,
@@ -90,7 +96,8 @@ impl Registrar {
         if link.last_id == 0 {
             return self.request_whole_set(link_index, topics);
         }
-        // The heads of a pending request are still needed, so the new topics become the next part of its list.
+        // The pending request's heads are still needed, so send the new topics in a later batch instead of
+        // superseding it.
         if let Some(pending) = &mut link.pending {
             pending.unsent.append(&mut adds);
         }
@@ -102,7 +109,8 @@ impl Registrar {
         Some(Register { removes, ..request })
     }
 
-    /// The request that replaces all that a shard knows of this session. `None` for an unknown link.
+    /// Builds the request that replaces the whole set of topics that a shard has registered for this session.
+    /// Returns `None` if `link_index` is unknown.
     pub(super) fn request_whole_set(
         &mut self,
         link_index: usize,
@@ -115,10 +123,11 @@ impl Registrar {
         })
     }
 
-    /// Returns `None` for the answer to a request that was superseded, or only removed topics.
+    /// Matches a shard's response to the pending Register request, and returns the reported heads. Returns
+    /// `None` if the request was superseded or only removed topics.
     ///
     /// # Errors
-    /// INTERNAL if the answer does not fit its request.
+    /// INTERNAL if the number of heads differs from the number of topics requested.
     pub(super) fn take_answer(
         &mut self,
         link_index: usize,
@@ -156,7 +165,7 @@ impl Registrar {
 }
 
 impl Link {
-    /// An empty request with a new id.
+    /// Returns an empty Register request with a new id.
     fn next_request(&mut self) -> Register {
         self.last_id += 1;
         Register {
@@ -165,13 +174,14 @@ impl Link {
         }
     }
 
-    /// Asks for the first part of `unsent`, and keeps the rest until the shard answers.
+    /// Builds the request that registers the first batch of `unsent`, and holds back the rest until the shard
+    /// responds with that batch's heads.
     fn ask_for_heads(
         &mut self,
         mut unsent: VecDeque<RegistrationId>,
         registered: &Registrations,
     ) -> Register {
-        // A topic may have been removed while its part waited.
+        // Skip topics that were removed while they were waiting to be sent.
         let (asked, topics) = std::iter::from_fn(|| unsent.pop_front())
             .filter_map(|id| Some((id, registered.get(id)?.topic())))
             .take(REGISTER_TOPICS)

@@ -1,7 +1,8 @@
-//! A session's registered topics, with their cursors, their shards and the round-robin queue for history reads.
+//! A session's registered topics, with their cursors, their shards and the round-robin queue for history
+//! reads.
 //!
-//! Registration ids are never reused. If a topic is removed and added again, a late answer for the old registration
-//! cannot be applied to the new one.
+//! Registration ids are never reused, so if a topic is removed and added again, a late response for the old
+//! registration cannot be applied to the new one.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,21 +11,22 @@ use conclave_envelope::Topic;
 pub(super) use super::slots::RegistrationId;
 use super::slots::{Registration, Slots};
 
-/// Everything a session has registered.
+/// The topics that a session has registered, and the order in which they take turns to read history.
 #[derive(Debug, Default)]
 pub(super) struct Registrations {
     by_id: Slots,
     /// The catch-up targets of the update that is being applied: the heads that the shards reported.
     targets: BTreeMap<RegistrationId, u64>,
-    /// Registrations waiting for their first history read, served before `turns`. Entries may since have been removed
-    /// or caught up.
+    /// Registrations waiting for their first history read, served before `turns`. Entries may since have been
+    /// removed or caught up.
     first_turns: VecDeque<RegistrationId>,
-    /// Registrations waiting for a further read. These entries may be stale too.
+    /// Registrations waiting for a second or later history read. Entries may since have been removed or
+    /// caught up.
     turns: VecDeque<RegistrationId>,
 }
 
 impl Registrations {
-    /// How many topics are registered.
+    /// Returns the number of registered topics.
     pub(super) fn count(&self) -> usize {
         self.by_id.len()
     }
@@ -34,17 +36,18 @@ impl Registrations {
         self.by_id.memory_bytes() + turns * size_of::<RegistrationId>()
     }
 
-    /// Makes room for `more` topics.
+    /// Reserves capacity for `more` additional topics.
     pub(super) fn reserve(&mut self, more: usize) {
         self.by_id.reserve(more);
     }
 
-    /// The registrations on the shard at `link_index`.
+    /// Returns the ids of the registrations whose topics are on the shard at `link_index`.
     pub(super) fn members(&self, link_index: usize) -> VecDeque<RegistrationId> {
         self.by_id.on_link(link_index).collect()
     }
 
-    /// The catch-up target of a registration that is not live yet.
+    /// Returns the catch-up target (the head that its shard reported) of a registration whose delivery has
+    /// not started yet, or 0 if there is none.
     pub(super) fn target(&self, id: RegistrationId) -> u64 {
         self.targets.get(&id).copied().unwrap_or(0)
     }
@@ -62,14 +65,16 @@ impl Registrations {
         self.by_id.insert(topic, link_index, cursor)
     }
 
-    /// Ends the registration of a topic, if there is one.
+    /// Removes and returns the registration for `topic`, if there is one.
     pub(super) fn remove(&mut self, topic: &[u8]) -> Option<Registration> {
         self.by_id.remove(topic)
     }
 
-    /// Starts delivery for the registrations of one update, whose targets are queued for the client.
+    /// Starts delivery for the registrations added by one update. Their catch-up targets must already be
+    /// queued for the client.
     pub(super) fn go_live(&mut self, mut ids: Vec<RegistrationId>) {
-        // One read serves neighbours in the queue that share a shard. Later rounds keep the order of the first.
+        // Sort by shard, because one read can serve adjacent queue entries on the same shard. Later rounds
+        // preserve this order.
         ids.sort_by_cached_key(|id| self.get(*id).map(|registration| registration.link_index()));
         self.targets.clear();
         for id in ids {
@@ -80,7 +85,8 @@ impl Registrations {
         }
     }
 
-    /// Records that the topic has an envelope with this sequence id.
+    /// Records that the topic has an envelope with this sequence id, and schedules a history read if the
+    /// registration is behind.
     pub(super) fn want(&mut self, id: RegistrationId, sequence_id: u64) {
         if let Some(registration) = self.by_id.get_mut(id) {
             registration.wanted = registration.wanted.max(sequence_id);
@@ -109,14 +115,16 @@ impl Registrations {
         self.queue(id);
     }
 
-    /// Marks a registration as muted if it is behind, and then returns it.
+    /// Marks a registration as muted (its shard no longer pushes envelopes) and returns it. Returns `None`
+    /// without muting unless the registration is behind.
     pub(super) fn mute(&mut self, id: RegistrationId) -> Option<Registration> {
         let registration = self.by_id.get_mut(id).filter(|known| known.is_behind())?;
         registration.is_muted = true;
         Some(*registration)
     }
 
-    /// Unmarks a muted registration if it has caught up, and then returns the index of its link.
+    /// Unmutes a registration and returns its link index. Returns `None` unless the registration was muted
+    /// and has now caught up.
     pub(super) fn unmute(&mut self, id: RegistrationId) -> Option<usize> {
         let registration = self.by_id.get_mut(id);
         let registration = registration.filter(|known| known.is_muted && !known.is_behind())?;
@@ -140,7 +148,8 @@ impl Registrations {
         }
     }
 
-    /// Puts an unused turn back at the front of its queue.
+    /// Puts a dequeued registration back at the front of its history-read queue because it did not get to use
+    /// its turn.
     pub(super) fn return_turn(&mut self, id: RegistrationId) {
         match self.by_id.get(id) {
             Some(registration) if registration.had_turn => self.turns.push_front(id),
@@ -148,7 +157,7 @@ impl Registrations {
         }
     }
 
-    /// Ends a turn, and queues the registration again if it is still behind.
+    /// Ends a registration's turn to read history, and requeues the registration if it is still behind.
     pub(super) fn end_turn(&mut self, id: RegistrationId) {
         if let Some(registration) = self.by_id.get_mut(id) {
             registration.has_turn = false;
@@ -157,15 +166,16 @@ impl Registrations {
         self.queue(id);
     }
 
-    /// Queues a registration for a history read if it is behind. First turns go before repeat turns (API-261).
+    /// Queues a registration for a history read if it is behind. Registrations awaiting their first read take
+    /// priority over the rest (API-261).
     fn queue(&mut self, id: RegistrationId) {
         let registration = self.by_id.get_mut(id);
         let Some(registration) = registration.filter(|known| known.is_behind() && !known.has_turn) else {
             return;
         };
         registration.has_turn = true;
-        // Each registration is queued at most once, so a much longer queue is full of removed ones. They build up when
-        // a client reads slowly and changes its topics often.
+        // Each registration is queued at most once, so a much longer queue must be full of removed
+        // registrations. These accumulate when a client reads slowly and changes its topics often.
         for turns in [&mut self.first_turns, &mut self.turns] {
             if turns.len() > 2 * self.by_id.len() {
                 turns.retain(|id| self.by_id.get(*id).is_some());

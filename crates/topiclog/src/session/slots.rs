@@ -1,5 +1,5 @@
-//! A slab of a session's registrations: one array, with an index by topic. A registration takes 64 bytes and its index
-//! entry about 8, because neither has an allocation of its own.
+//! A slab of a session's registrations: a single array, indexed by topic. A registration takes 64 bytes and
+//! its index entry about 8, because neither needs its own allocation.
 
 use std::hash::{BuildHasher as _, RandomState};
 
@@ -7,31 +7,35 @@ use bytes::Bytes;
 use conclave_envelope::Topic;
 use hashbrown::HashTable;
 
-/// Names one registration. A later registration in the same slot has another generation.
+/// A generational id for one topic registration. A later registration that reuses the slot has a different
+/// generation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RegistrationId {
     slot: u32,
     generation: u32,
 }
 
-/// One topic of a stream, from the update that adds it to the update that removes it.
+/// A stream's subscription to one topic, which lasts from the update that adds the topic to the update that
+/// removes it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Registration {
     topic: Topic,
     link_index: u16,
     generation: u32,
     is_removed: bool,
-    /// Everything up to this sequence id was queued for the client, or is below its cursor.
+    /// The sequence id up to which every envelope has been queued for the client or is covered by the
+    /// client's initial cursor.
     pub(super) delivered: u64,
     /// The highest sequence id known to exist, or `delivered + 1` if more exist but their ids are unknown.
     pub(super) wanted: u64,
-    /// Whether the catch-up target was queued for the client. Delivery starts only after that.
+    /// Whether delivery has started for this topic, which happens once its catch-up target has been queued
+    /// for the client.
     pub(super) is_live: bool,
     /// Whether a history read is queued or running for this topic.
     pub(super) has_turn: bool,
-    /// Whether a history read has finished for this topic.
+    /// Whether at least one history read has completed for this topic.
     pub(super) had_turn: bool,
-    /// Whether the shard was told to [stop its pushes](super::muting).
+    /// Whether the shard has been told to [stop pushing this topic's envelopes](super::muting).
     pub(super) is_muted: bool,
 }
 
@@ -42,7 +46,7 @@ impl Registration {
         Bytes::copy_from_slice(self.topic.as_bytes())
     }
 
-    /// The index of its shard in the session's list of shards.
+    /// Returns the index of the session's link (connection) to this topic's shard.
     pub(super) fn link_index(&self) -> usize {
         self.link_index.into()
     }
@@ -72,7 +76,8 @@ impl Slots {
             + self.by_topic.allocation_size()
     }
 
-    /// Makes room for `more` registrations. A `Vec` would double, and leave up to half of its memory unused.
+    /// Reserves capacity for `more` additional registrations. Grows in small steps, because a `Vec`'s usual
+    /// doubling would leave up to half of the memory unused.
     pub(super) fn reserve(&mut self, more: usize) {
         let missing = more.saturating_sub(self.free.len());
         if self.slots.len() + missing > self.slots.capacity() {
@@ -101,7 +106,7 @@ impl Slots {
         })
     }
 
-    /// The registrations on one shard.
+    /// Returns the ids of the registrations whose topics are on the shard at `link_index`.
     pub(super) fn on_link(&self, link_index: usize) -> impl Iterator<Item = RegistrationId> {
         (0..)
             .zip(&self.slots)
@@ -112,7 +117,7 @@ impl Slots {
             })
     }
 
-    /// Adds a topic that is not registered.
+    /// Adds a registration for `topic`, which must not already be registered.
     pub(super) fn insert(&mut self, topic: Topic, link_index: usize, cursor: u64) -> RegistrationId {
         let slot = self.free.pop().unwrap_or(self.slots.len() as u32);
         let generation = self.slots.get(slot as usize).map_or(0, |old| old.generation);

@@ -9,27 +9,27 @@ use super::registrations::RegistrationId;
 /// The transport pauses reading when this many bytes of updates are queued.
 pub(super) const WAITING_BYTES_LOW: usize = 1 << 20;
 
-/// Maximum bytes of queued updates; a single update may exceed it. Updates are queued in encoded form, because one with
-/// empty topics is thirty times larger when decoded.
+/// Maximum bytes of queued updates; a single update may exceed it. Updates are queued in encoded form,
+/// because one with empty topics is thirty times larger when decoded.
 pub(super) const WAITING_BYTES_MAX: usize = 8 << 20;
 
 /// An entry in the update queue.
 #[derive(Debug)]
 pub(super) enum Waiting {
-    /// An encoded update that is known to decode.
+    /// An encoded update that has already been checked to decode successfully.
     Update(Bytes),
     /// The end of the client's requests.
     End,
 }
 
-/// The frame that acknowledges an update.
+/// The kind of frame that acknowledges an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Answer {
     Started,
     Applied(u64),
 }
 
-/// An update that waits for the heads of its added topics.
+/// An update in progress, waiting for the shards to report the heads of its added topics.
 #[derive(Debug)]
 pub(super) struct Applying {
     pub(super) answer: Answer,
@@ -44,11 +44,11 @@ pub(super) struct Updates {
     waiting: VecDeque<Waiting>,
     pub(super) waiting_bytes: usize,
     pub(super) applying: Option<Applying>,
-    /// The id of the latest update that was started.
+    /// The id of the most recent update that the session started to apply.
     pub(super) last_id: u64,
-    /// The client has ended its requests. Later ones are ignored.
+    /// Whether the client has finished sending requests. Any later requests are ignored.
     pub(super) is_ending: bool,
-    /// The client has ended its requests, and all its updates are acknowledged.
+    /// Whether the client has finished sending requests and all of its updates have been acknowledged.
     pub(super) is_ended: bool,
 }
 
@@ -80,7 +80,7 @@ impl Updates {
         self.applying.is_none() && self.waiting.is_empty()
     }
 
-    /// Whether the transport should keep reading.
+    /// Returns whether the update queue is short enough for the transport to keep reading requests.
     pub(super) fn has_room(&self) -> bool {
         self.waiting_bytes < WAITING_BYTES_LOW
     }

@@ -1,8 +1,8 @@
-//! The index from identifiers to inboxes (API-270). It has one row for each inbox that ever added an identifier, with
-//! the latest state of that association.
+//! The index from identifiers to inboxes (API-270). It has one row for each inbox that ever added an
+//! identifier, with the latest state of that association.
 //!
-//! Only an inbox's own identity updates change its rows, and their sequence ids ascend. A write takes effect only if
-//! its id is higher than the row's, so a publish that is applied late cannot undo a newer change.
+//! Only an inbox's own identity updates change its rows, and their sequence ids ascend. A write takes effect
+//! only if its id is higher than the row's, so a publish that is applied late cannot undo a newer change.
 
 use conclave_proto::conclave::internal::v1::Association;
 use conclave_sql::{Sql, SqlError, Value};
@@ -15,7 +15,8 @@ pub(super) const TABLE: &str = "CREATE TABLE association (
     PRIMARY KEY (key, inbox)
 ) WITHOUT ROWID";
 
-/// Finds the latest live association quickly, however many inboxes had the identifier.
+/// A partial index that makes finding an identifier's latest live association fast, however many inboxes have
+/// had that identifier.
 pub(super) const LIVE_INDEX: &str =
     "CREATE INDEX association_live ON association (key, seq) WHERE is_live = 1";
 
@@ -28,7 +29,8 @@ pub(super) const LATEST: &str = "SELECT asked.key, \
       ORDER BY seq DESC LIMIT 1), x'') \
      FROM json_each(?1) AS asked";
 
-/// Writes the change made by the update `sequence_id`. An id of 0 marks a duplicate whose change is already stored.
+/// Stores an association change made by the identity update `sequence_id`. Does nothing if the id is 0, which
+/// marks a duplicate update whose change is already stored.
 pub(super) fn write(sql: &impl Sql, association: &Association, sequence_id: u64) -> Result<(), SqlError> {
     if sequence_id == 0 {
         return Ok(());

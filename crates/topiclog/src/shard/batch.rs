@@ -1,5 +1,5 @@
-//! Writes a batch in one SQL transaction: the rows of single-shard publishes, and the decisions of cross-shard
-//! publishes that this shard coordinates. Start at `insert_all`.
+//! Writes a batch in one SQL transaction: the rows of single-shard publishes, and the decisions of
+//! cross-shard publishes that this shard coordinates. Start at `insert_all`.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -21,7 +21,7 @@ use crate::platform::ObjectPlatform;
 /// The idempotency key: topic and hash.
 pub(super) type Key = (Bytes, Bytes);
 
-/// An envelope that a batch stored.
+/// An envelope that has just been stored for the first time, with its receipt.
 #[derive(Clone, Debug)]
 pub(super) struct Fresh {
     pub(super) envelope: NewEnvelope,
@@ -52,7 +52,8 @@ pub(super) struct Batch<'a> {
 }
 
 impl Batch<'_> {
-    /// The time of the next publish. A batch without ids stores no envelope, and needs no time.
+    /// Returns the timestamp for the batch's next publish. Returns 0 if the batch has no id allocation, since
+    /// it then stores no envelopes.
     fn server_ns(&self) -> u64 {
         self.allocation
             .map_or(0, |allocation| allocation.server_ns(self.next))
@@ -72,8 +73,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(keys.into_iter().zip(found).collect())
     }
 
-    /// Inserts the batch inside the transaction. `state.found` is still valid: only this loop writes to unlocked
-    /// topics.
+    /// Inserts every item of the batch. Must run inside the SQL transaction. The earlier duplicate lookup in
+    /// `state.found` is still valid, because only the commit loop writes to unlocked topics.
     pub(super) fn insert_all(
         &self,
         batch: &[Item],
@@ -177,7 +178,8 @@ impl<P: ObjectPlatform> Shard<P> {
         }))
     }
 
-    /// Writes the decision and local rows of a cross-shard publish. This is its commit point.
+    /// Writes the commit decision and this shard's own rows for a cross-shard publish. This is the publish's
+    /// commit point.
     fn insert_decision(
         &self,
         deciding: &Deciding,
@@ -261,7 +263,7 @@ pub(super) fn decisions_of(batch: &[Item]) -> impl Iterator<Item = &Deciding> {
     })
 }
 
-/// Returns an error if the publish expects a different Router instance.
+/// Returns an error if the publish expects a Router instance other than the one that allocated the ids.
 fn refuse(expected: Option<&str>, allocation: Option<&Allocation>) -> Option<Status> {
     let expected = expected?;
     let current = allocation.map(|allocation| allocation.router_instance.as_str());

@@ -1,16 +1,18 @@
-//! The commit loop: a single writer with group commit. It writes all of a shard's new envelopes, except those that a
-//! decided cross-shard publish applies to topics it has locked. Start at `run_commit_loop`.
+//! The commit loop: a single writer with group commit. It writes all of a shard's new envelopes, except those
+//! that a decided cross-shard publish applies to topics it has locked. Start at `run_commit_loop`.
 //!
-//! The loop takes the queued publishes as a batch, finds the new envelopes, allocates ids and inserts the rows in one
-//! transaction. Once that is durable, it notifies subscribers and responds. The next batch collects meanwhile; there is
-//! no timer. Ids are allocated *after* a publish arrives, so they exceed the id of every envelope that was visible
-//! before (API-289). A single loop keeps ids ascending on each topic (API-201).
+//! The loop takes the queued publishes as a batch, finds the new envelopes, allocates ids and inserts the
+//! rows in one transaction. Once that is durable, it notifies subscribers and responds. The next batch
+//! accumulates in the meantime, so no timer is needed. Ids are allocated *after* a publish arrives, so they
+//! exceed the id of every envelope that was visible before (API-289). Having a single loop keeps ids
+//! ascending on each topic (API-201).
 //!
-//! A cross-shard publish passes through the loop twice. Its parts are prepared in queue order, so they see earlier
-//! publishes. Its decision then joins a batch and shares that batch's allocation and transaction.
+//! A cross-shard publish passes through the loop twice. Its parts are prepared in queue order, so they see
+//! earlier publishes. Its decision then joins a batch and shares that batch's allocation and transaction.
 //!
-//! An expected Router instance is checked first, against the instance that allocated the ids. On a mismatch the publish
-//! fails and stores nothing, even if its envelopes are duplicates.
+//! If a publish expects a particular Router instance, that is checked first, against the instance that
+//! allocated the ids. On a mismatch the publish fails and stores nothing, even if its envelopes are
+//! duplicates.
 
 use std::{
     cell::{Cell, RefCell},
@@ -36,13 +38,14 @@ use super::{
 };
 use crate::{placement::Placement, platform::ObjectPlatform, status};
 
-/// The state of the loop.
+/// The state of a shard's commit loop.
 #[derive(Debug, Default)]
 pub(super) struct Commit {
     pub(super) queue: RefCell<Queue>,
     pub(super) locks: RefCell<LockTable>,
     is_running: Cell<bool>,
-    /// Set when writes were lost. Memory may then differ from storage until the platform restarts the object.
+    /// Whether writes have been lost. If so, in-memory state may differ from storage until the platform
+    /// restarts the object.
     is_broken: Cell<bool>,
 }
 
@@ -54,12 +57,13 @@ impl Commit {
         }
     }
 
-    /// Records that writes were lost.
+    /// Records that writes were lost, which stops the commit loop and fails all calls until the shard
+    /// restarts.
     pub(super) fn break_off(&self) {
         self.is_broken.set(true);
     }
 
-    /// Fails if writes were lost.
+    /// Checks that the shard can still serve calls, and returns UNAVAILABLE if it has lost writes.
     pub(super) fn check(&self) -> Result<(), Status> {
         if self.is_broken.get() {
             return Err(Status::unavailable(
@@ -71,7 +75,8 @@ impl Commit {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Handles the "store" call.
+    /// Handles the "store" call: stores a publish's envelopes and returns their receipts, coordinating a
+    /// two-phase commit if the publish spans shards.
     pub(super) async fn store(self: &Rc<Self>, request: StoreRequest) -> Result<StoreResponse, Status> {
         self.deployment_record.ensure().await?;
         let callers = parse_callers(&request.callers)?;
@@ -94,13 +99,15 @@ impl<P: ObjectPlatform> Shard<P> {
             expected_router_instance: request.expected_router_instance,
             reply,
         }))?;
-        // The reply is dropped only if the object failed. The batch may have been stored.
+        // The sender is only dropped if the object failed, in which case the batch may or may not have been
+        // stored.
         outcome
             .await
             .unwrap_or_else(|_| Err(outcome_unknown("the shard stopped while it was stored")))
     }
 
-    /// Counts the memory of a publish while it waits. Publishes from many Workers meet here.
+    /// Leases the memory that a publish occupies while it is pending. The shard needs its own limit because
+    /// it receives publishes from many Workers.
     pub(super) fn acquire_memory(
         &self,
         callers: &[CallerId],
@@ -129,7 +136,7 @@ impl<P: ObjectPlatform> Shard<P> {
         }
     }
 
-    /// Queues an item and starts the loop.
+    /// Queues an item and starts the commit loop if it is not already running.
     pub(super) fn enqueue(self: &Rc<Self>, item: Item) -> Result<(), Status> {
         self.commit.check()?;
         self.commit.queue.borrow_mut().push(item)?;
@@ -162,7 +169,7 @@ impl<P: ObjectPlatform> Shard<P> {
             )));
         }
         if Retention::try_from(envelope.retention).is_err() {
-            // It would be read as `Exempt`, and be kept for ever.
+            // An unknown retention class would be read as `Exempt`, so the envelope would never expire.
             return Err(Status::unimplemented("an envelope has an unknown retention"));
         }
         if envelope.hash.len() != 32 || envelope.body.is_empty() {
@@ -173,7 +180,7 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(())
     }
 
-    /// Starts the loop unless it is running. The loop outlives the request that started it.
+    /// Starts the commit loop unless it is already running. The loop outlives the request that started it.
     fn run_commit_loop(self: &Rc<Self>) {
         if self.commit.is_running.replace(true) {
             return;
@@ -205,7 +212,8 @@ impl<P: ObjectPlatform> Shard<P> {
         self.ids.release();
         let outcomes = match result {
             Ok(committed) => {
-                // Duplicates count too: the first attempt may have been stored and never pushed.
+                // Include the topics of duplicates, because the first attempt may have been stored but never
+                // pushed.
                 let contents = batch.iter().filter_map(Item::content);
                 let mut topics = contents
                     .flat_map(|content| &content.envelopes)
@@ -284,7 +292,8 @@ impl<P: ObjectPlatform> Shard<P> {
                 self.insert_all(batch, batch_state)
             })
             .map_err(status::from_sql_error)?;
-        // Update memory before the next await. All later output then reflects the commit and waits until it is durable.
+        // Update the in-memory state before the next await, so that all later output reflects the commit and
+        // is held back until the commit is durable.
         self.close_finished();
         for (transaction, decision) in decisions {
             self.ids.keep_open(transaction, decision.ids);
@@ -301,7 +310,8 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 }
 
-/// Clears a task's "running" flag on drop, so that the task can restart however it ended.
+/// A guard that clears a task's "running" flag on drop, so that the task can be restarted no matter how it
+/// ended.
 pub(super) struct Running<'a>(pub(super) &'a Cell<bool>);
 
 impl Drop for Running<'_> {

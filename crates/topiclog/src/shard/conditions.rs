@@ -1,5 +1,6 @@
-//! Checks the conditions of a publish: expected heads, topic length limits and handle claims (API-232, API-234,
-//! API-296). The shard that owns the topic or claim checks it and then writes or locks it, with no await in between.
+//! Checks the conditions of a publish: expected heads, topic length limits and handle claims (API-232,
+//! API-234, API-296). The shard that owns the topic or claim checks it and then writes or locks it, with no
+//! await in between.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -15,13 +16,13 @@ use prost::Message as _;
 
 use super::queue::Content;
 
-/// The table of claims. Rows are never deleted.
+/// The schema of the `claim` table, which records the inbox that owns each handle. Rows are never deleted.
 pub(super) const TABLE: &str = "CREATE TABLE claim (key BLOB PRIMARY KEY, owner BLOB NOT NULL) WITHOUT ROWID";
 
 const HEAD: &str = "SELECT (SELECT max(seq) FROM envelope WHERE envelope.topic_id = topic.id) \
      FROM topic WHERE topic = ?";
 
-/// Stops counting at the limit, to avoid scanning a long topic.
+/// Counts a topic's envelopes, stopping at the limit `?2` to avoid scanning a long topic.
 const COUNT: &str = "SELECT count(*) FROM (SELECT 1 FROM envelope \
      WHERE topic_id = (SELECT id FROM topic WHERE topic = ?1) LIMIT ?2)";
 
@@ -34,7 +35,8 @@ pub(super) const OWNERS: &str = "SELECT asked.key, \
 
 const CLAIM: &str = "INSERT INTO claim (key, owner) VALUES (?, ?) ON CONFLICT (key) DO NOTHING";
 
-/// The index of a refusal that no single envelope caused. Every other refusal is reported first.
+/// The placeholder envelope index for a rejection that no single envelope caused. It sorts last, so any other
+/// rejection is reported first.
 pub(super) const NO_INDEX: u32 = u32::MAX;
 
 /// The error of a rejected publish, and the index of the envelope that caused it.
@@ -44,10 +46,11 @@ pub(super) struct Refusal {
     pub(super) status: Status,
 }
 
-/// Returns the failed condition with the lowest index, if any (API-223).
+/// Checks a publish's preconditions and claims, and returns the failure with the lowest envelope index, if
+/// any (API-223).
 ///
-/// Preconditions apply only to `fresh`, the topics with new envelopes. Claims are always checked: a duplicate passes,
-/// because its claim was stored with the original and is never deleted.
+/// Preconditions apply only to `fresh`, the topics with new envelopes. Claims are always checked: a duplicate
+/// passes, because its claim was stored with the original and is never deleted.
 pub(super) fn check(
     sql: &impl Sql,
     content: &Content,

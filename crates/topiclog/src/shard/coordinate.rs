@@ -1,13 +1,13 @@
-//! Coordinates the two-phase commit of a cross-shard publish. The coordinator is the lowest-numbered shard involved.
-//! Start at `run`.
+//! Coordinates the two-phase commit of a cross-shard publish. The coordinator is the lowest-numbered shard
+//! involved. Start at `run`.
 //!
-//! The steps are: prepare on all shards, decide locally, apply on all shards, respond. The first attempt asks all
-//! participants in parallel and waits only for local locks. If a participant is busy, the coordinator releases the
-//! remote locks and retries one shard at a time, in ascending order, waiting for each. This lock order prevents
-//! deadlock (docs/decisions/0004-cross-shard-publish.md).
+//! The steps are: prepare on all shards, decide locally, apply on all shards, respond. The first attempt
+//! contacts all participants in parallel and waits only for local locks. If a participant is busy, the
+//! coordinator releases the remote locks and retries one shard at a time, in ascending order, waiting for
+//! each. This lock order prevents deadlock (docs/decisions/0004-cross-shard-publish.md).
 //!
-//! Until the decision is written, forgetting a publish aborts it. The coordinator reports unknown transactions as
-//! aborted, and never decides one that began before a restart.
+//! A publish that is forgotten before its decision is written counts as aborted (presumed abort). The
+//! coordinator reports unknown transactions as aborted, and never decides one that started before a restart.
 
 use std::{
     cell::{Cell, RefCell},
@@ -44,11 +44,12 @@ use crate::{
     platform::{ObjectName, ObjectPlatform},
 };
 
-/// Maximum cross-shard publishes that a shard coordinates at once, counting undecided and unapplied ones.
+/// Maximum cross-shard publishes that a shard coordinates concurrently, including both undecided and not yet
+/// applied ones.
 pub const COORDINATED_MAX: usize = 256;
 /// Maximum total bytes of the cross-shard publishes in progress. A single publish may exceed it.
 pub const COORDINATED_BYTES_MAX: usize = 32 << 20;
-/// How long a call to another shard may take, in milliseconds: less than a client waits.
+/// The deadline for a call to another shard, in milliseconds. It is shorter than a client's timeout.
 const SHARD_DEADLINE_MS: u32 = 5_000;
 
 /// The transactions that this shard coordinates.
@@ -56,11 +57,12 @@ const SHARD_DEADLINE_MS: u32 = 5_000;
 pub(super) struct Coordinator {
     number: Cell<u64>,
     bytes: Cell<usize>,
-    /// Started since the last restart and not decided yet.
+    /// The transactions that have started since the last restart and are not yet decided.
     undecided: RefCell<BTreeSet<Transaction>>,
-    /// Decided, and not known to be applied everywhere.
+    /// The transactions that are decided but not yet known to be applied on every shard.
     pub(super) decisions: RefCell<BTreeMap<Transaction, Decision>>,
-    /// Applied on all shards. The next commit or report deletes their records and closes their ids.
+    /// The transactions that have been applied on every shard. The next commit or report to the Sequencer
+    /// deletes their decision records and closes their sequence ids.
     pub(super) finished: RefCell<Vec<Transaction>>,
     pub(super) is_applying: Cell<bool>,
 }
@@ -96,7 +98,8 @@ impl Coordinator {
         self.undecided.borrow().contains(&transaction)
     }
 
-    /// Whether `open` has the ids of every publish that is decided but not yet applied everywhere.
+    /// Returns whether `open` contains the sequence ids of every publish that is decided but not yet applied
+    /// everywhere.
     pub(super) fn is_covered_by(&self, open: &[IdRange]) -> bool {
         let decisions = self.decisions.borrow();
         let mut ranges = decisions.values().filter_map(|decision| decision.ids);
@@ -118,11 +121,11 @@ impl Coordinator {
     }
 }
 
-/// The answers of the shards in one attempt to prepare.
+/// The shards' responses in one attempt at the prepare phase of a cross-shard publish.
 #[derive(Default)]
 struct Answers {
     prepared: BTreeMap<u32, Prepared>,
-    /// The refusal with the lowest index in the request.
+    /// The rejection with the lowest envelope index in the request, if any.
     refusal: Option<Refusal>,
     is_busy: bool,
 }
@@ -147,7 +150,8 @@ impl Answers {
         Ok(())
     }
 
-    /// Whether a part can still change the result. After a refusal, only a refusal with a lower index can.
+    /// Returns whether preparing `content` on its shard could still change the outcome of the publish. Once
+    /// one shard has rejected the publish, only a rejection at a lower envelope index can.
     fn needs(&self, content: &Content) -> bool {
         let may_be_lower = |known: &Refusal| {
             content
@@ -158,7 +162,7 @@ impl Answers {
     }
 }
 
-/// What each shard has prepared, or `None` if a shard was busy.
+/// The result of one attempt at the prepare phase: what each shard prepared, or `None` if a shard was busy.
 type Attempt = Option<BTreeMap<u32, Prepared>>;
 
 impl<P: ObjectPlatform> Shard<P> {
@@ -220,7 +224,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(transaction)
     }
 
-    /// Runs the publish, then clears its undecided state and local locks, whatever the result.
+    /// Runs the two-phase commit of a cross-shard publish, then clears its undecided state and releases its
+    /// local locks, whatever the result.
     async fn run(
         self: &Rc<Self>,
         parts: Parts,
@@ -267,7 +272,8 @@ impl<P: ObjectPlatform> Shard<P> {
         outcome
     }
 
-    /// Prepares every part. Aborts on all participants unless every part was prepared.
+    /// Makes one attempt to prepare every shard's part of a publish, and aborts the transaction on all
+    /// participants unless every part was prepared.
     async fn attempt(
         self: &Rc<Self>,
         transaction: Transaction,
@@ -387,13 +393,14 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     async fn abort_all(&self, transaction: Transaction, parts: &Parts) {
-        // Forget it first, so that a participant that asks gets the answer "aborted".
+        // Forget the transaction first, so that any participant that queries its outcome is told "aborted".
         self.coordinator.undecided.borrow_mut().remove(&transaction);
         let others = parts.contents.keys().filter(|shard| **shard != self.index);
         join_all(others.map(|shard| self.abort_at(*shard, transaction))).await;
     }
 
-    /// Sends an abort and ignores errors. A participant that misses it asks for the outcome later.
+    /// Sends an abort to `shard`, ignoring errors. A participant that misses the abort queries the outcome
+    /// later.
     async fn abort_at(&self, shard: u32, transaction: Transaction) {
         let request = AbortRequest {
             transaction: Some(transaction.to_wire()),
@@ -417,7 +424,8 @@ impl<P: ObjectPlatform> Shard<P> {
             wait,
             callers: content.callers.iter().map(CallerId::to_string).collect(),
         };
-        // A run that was replaced before a reshard can still be sending.
+        // Attach the shard count, because a stale instance of this shard from before a reshard may still be
+        // sending requests.
         let mut request = request.encode_to_vec();
         moved::name_count(&mut request, &self.deployment_record.routing()?);
         let response = self.call_shard(shard, "prepare", request).await?;

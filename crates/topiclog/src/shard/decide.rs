@@ -1,5 +1,6 @@
-//! The commit point of a two-phase commit. One local transaction stores the coordinator's rows and its *decision*: a
-//! record of what each participant must apply. After that, the cross-shard publish survives any failure.
+//! The commit point of a two-phase commit. One local transaction stores the coordinator's rows and its
+//! *decision*: a record of what each participant must apply. After that, the cross-shard publish survives any
+//! failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,41 +26,45 @@ pub(super) struct Local {
     pub(super) associations: Vec<Association>,
 }
 
-/// A publish that all participants have prepared.
+/// A cross-shard publish that all participants have prepared, and that is waiting for its commit decision to
+/// be written.
 #[derive(Debug)]
 pub(super) struct Deciding {
     pub(super) transaction: Transaction,
-    /// The transaction that locks this shard's topics.
+    /// The transaction that holds the locks on the coordinator's own topics. It differs from `transaction` if
+    /// the prepare phase was retried.
     pub(super) home: Transaction,
-    /// The retention classes of its new envelopes.
+    /// The retention classes of the publish's new envelopes.
     pub(super) classes: BTreeSet<i32>,
     pub(super) local: Local,
     /// The number of new envelopes for each participant that has data to apply, by shard.
     pub(super) counts: BTreeMap<u32, u32>,
     /// Maps each new envelope's position in the request to its offset from the publish's first id.
     pub(super) offsets: BTreeMap<u32, u64>,
-    /// The associations of each participant, in the order prepared.
+    /// The identifier-to-inbox associations that each participant prepared, by shard, in the order prepared.
     pub(super) associations: BTreeMap<u32, Vec<Association>>,
-    /// The earliest time that is later than every publish of the shards involved, in nanoseconds since the Unix epoch.
+    /// The lower bound for this publish's timestamp, in nanoseconds since the Unix epoch. It is later than
+    /// every earlier publish on the shards involved.
     pub(super) earliest_ns: u64,
     pub(super) expected_router_instance: Option<String>,
     pub(super) reply: oneshot::Sender<Result<Decided, Undecided>>,
 }
 
 impl Deciding {
-    /// Returns the number of ids the publish needs.
+    /// Returns the number of sequence ids that the publish needs.
     pub(super) fn wanted(&self) -> usize {
         self.local.envelopes.len() + self.counts.values().map(|count| *count as usize).sum::<usize>()
     }
 
-    /// Returns the id of the update that causes `association`, or 0 if that update is a duplicate.
+    /// Returns the sequence id of the identity update that causes `association`, given the publish's `first`
+    /// id, or 0 if that update is a duplicate.
     pub(super) fn id_of(&self, association: &Association, first: u64) -> u64 {
         let offset = self.offsets.get(&association.envelope);
         offset.map_or(0, |offset| first + offset)
     }
 }
 
-/// Why a publish was not decided.
+/// The reason why a cross-shard publish did not reach a confirmed commit decision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Undecided {
     /// The publish will never commit.
@@ -68,13 +73,15 @@ pub(super) enum Undecided {
     Unknown(Status),
 }
 
-/// A publish that is decided.
+/// A cross-shard publish that the coordinator has decided to commit, with its assigned ids and timestamps.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Decided {
-    /// The first id. The coordinator's envelopes come first, then each participant's.
+    /// The publish's first sequence id. The coordinator's envelopes are numbered first, then each
+    /// participant's.
     pub(super) first: u64,
     pub(super) server_ns: u64,
-    /// Indexed by retention class.
+    /// The expiry time for each retention class, indexed by class number. 0 means never, or that the publish
+    /// does not use the class.
     pub(super) expiry_ns: Vec<u64>,
     pub(super) decision: Decision,
 }
@@ -139,7 +146,8 @@ pub(super) fn expiries(
     .collect()
 }
 
-/// Returns the expiry of an envelope stored at `server_ns`, in nanoseconds since the Unix epoch; 0 means never.
+/// Returns the expiry of an envelope stored at `server_ns`, in nanoseconds since the Unix epoch; 0 means
+/// never.
 pub(super) fn expiry_ns(
     configuration: &Configuration,
     class: Retention,

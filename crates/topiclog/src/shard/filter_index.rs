@@ -1,7 +1,8 @@
-//! An inverted index over the topic filters of the streams that a shard had before it hibernated or restarted. It finds
-//! the streams that the shard must ask to register again.
+//! An inverted index over the topic filters of the streams that were connected before a shard hibernated or
+//! restarted. It finds the streams that the shard must ask to register their topics again.
 //!
-//! Asking a stream costs two messages and a registration. So a publish asks only the streams whose filter matches.
+//! Each such request costs two messages and a registration, so a publish only triggers it for the streams
+//! whose filter matches.
 
 use std::collections::BTreeSet;
 
@@ -10,9 +11,9 @@ use crate::platform::SocketId;
 
 #[derive(Debug, Default)]
 pub(super) struct FilterIndex {
-    /// The streams that nobody has asked yet.
+    /// The streams that have not yet been asked to register their topics again.
     unasked: BTreeSet<SocketId>,
-    /// The prefixes of all filters, sorted.
+    /// The topic hash prefixes from all filters, each with its stream, in sorted order.
     prefixes: Vec<(HashPrefix, SocketId)>,
     /// The streams whose filter matches every topic.
     unfiltered: Vec<SocketId>,
@@ -34,7 +35,8 @@ impl FilterIndex {
         index
     }
 
-    /// Returns the streams that may want one of `topics`. No stream is returned twice.
+    /// Removes and returns the streams whose filter matches any of `topics`. A stream is never returned
+    /// twice, even across calls.
     pub(super) fn take_matching(&mut self, topics: &mut dyn Iterator<Item = &[u8]>) -> Vec<SocketId> {
         if self.unasked.is_empty() {
             *self = Self::default();
@@ -52,7 +54,7 @@ impl FilterIndex {
         matching
     }
 
-    /// Returns all streams that were not returned before.
+    /// Removes and returns all streams that have not been returned before.
     pub(super) fn take_all(&mut self) -> Vec<SocketId> {
         std::mem::take(self).unasked.into_iter().collect()
     }

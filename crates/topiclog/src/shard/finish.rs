@@ -1,5 +1,6 @@
-//! The second phase of a two-phase commit: applies a decided publish on all participants, deletes its record and closes
-//! its ids. If the first attempts fail, the alarm retries without limit. Start at `apply_everywhere`.
+//! The second phase of a two-phase commit: applies a decided publish on all participants, deletes its
+//! decision record and closes its sequence ids. If the first attempts fail, the alarm retries indefinitely.
+//! Start at `apply_everywhere`.
 
 use std::rc::Rc;
 
@@ -16,7 +17,7 @@ use super::{
 };
 use crate::{platform::ObjectPlatform, status};
 
-/// Attempts to send a decision to a participant before leaving it to the alarm.
+/// How many times a commit decision is sent to a participant before retrying is left to the alarm.
 const APPLY_ATTEMPTS: u32 = 2;
 
 impl<P: ObjectPlatform> Shard<P> {
@@ -49,7 +50,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(())
     }
 
-    /// Sends all unfinished decisions at once, as their publishes ran, because clients wait for each. Fails if any is left.
+    /// Sends all unfinished commit decisions to their participants, and fails if any remains unapplied. They
+    /// are sent concurrently, as the original publishes were, because clients are waiting for each one.
     pub(super) async fn apply_decisions(self: &Rc<Self>) -> Result<(), Status> {
         let decisions = self.coordinator.decisions.borrow().clone();
         let calls = decisions
@@ -58,7 +60,8 @@ impl<P: ObjectPlatform> Shard<P> {
         join_all(calls).await.into_iter().collect()
     }
 
-    /// Retries the unfinished decisions, unless a retry is running. One that fails sets the alarm again.
+    /// Retries the unfinished commit decisions, unless a retry is already running. Any failure sets the alarm
+    /// again.
     pub(super) async fn retry_decisions(self: &Rc<Self>) {
         if self.coordinator.is_applying.replace(true) {
             return;
@@ -68,14 +71,16 @@ impl<P: ObjectPlatform> Shard<P> {
         drop(applying);
     }
 
-    /// Closes the ids of finished transactions. Call it after their records are deleted.
+    /// Closes the sequence ids of finished cross-shard transactions, so that they are no longer reported to
+    /// the Sequencer as open. Call this after deleting their decision records.
     pub(super) fn close_finished(&self) {
         for transaction in self.coordinator.finished.take() {
             self.ids.close(transaction);
         }
     }
 
-    /// Cleans up finished transactions without waiting for the next commit.
+    /// Deletes the decision records of finished cross-shard transactions and closes their ids, without
+    /// waiting for the next commit.
     pub(super) fn flush_finished(&self) -> Result<(), Status> {
         if self.coordinator.finished.borrow().is_empty() {
             return Ok(());

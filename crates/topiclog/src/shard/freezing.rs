@@ -1,4 +1,4 @@
-//! Limits what a shard may change during a [reshard](crate::reshard). Reads and streams always go on.
+//! Restricts what a shard may change during a [reshard](crate::reshard). Reads and streams always continue.
 
 use std::rc::Rc;
 
@@ -7,17 +7,20 @@ use conclave_grpc_web::Status;
 use super::Shard;
 use crate::platform::ObjectPlatform;
 
-/// What a shard may do.
+/// The operations that a shard permits, which are restricted during a reshard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
     Full,
-    /// Its rows are being copied, and it serves every call. Expiry and compaction rest, so that fewer changes must follow the copy.
+    /// The shard's rows are being copied to new shards. It serves every call, but expiry and compaction are
+    /// suspended so that fewer changes have to be sent after the copy.
     Copied,
-    /// It also refuses writes. Only a new run can be frozen, because that has no publish under way.
+    /// The shard rejects writes, and expiry and compaction are suspended. A shard can only be frozen as it
+    /// starts, because it then has no publish in flight.
     Frozen,
 }
 
-/// The methods that read, or that finish a publish from before the freeze. A new method is refused until it is listed.
+/// The methods that a frozen shard still serves: those that only read, or that complete a publish from before
+/// the freeze. A newly added method is rejected until it is listed here.
 const WHILE_FROZEN: [&str; 12] = [
     "page",
     "newest",
@@ -45,7 +48,8 @@ impl Access {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Lets expiry and compaction rest for a copy, or resumes them. No client notices either. Only a restart begins or ends a freeze.
+    /// Suspends expiry and compaction while a reshard copies the shard's rows, or resumes them. Neither is
+    /// visible to clients. Transitions to or from `Frozen` are ignored, because they require a restart.
     pub(crate) fn set_access(&self, access: Access) {
         match (self.access.get(), access) {
             (Access::Full, Access::Copied) => self.access.set(access),
@@ -63,7 +67,8 @@ impl<P: ObjectPlatform> Shard<P> {
         self.access.get() == Access::Full
     }
 
-    /// Applies this shard's decisions everywhere. It was opened frozen, so it decides no more.
+    /// Applies this shard's outstanding commit decisions on all participants. The shard must have been opened
+    /// frozen, so that it makes no new decisions.
     pub(crate) async fn drain(self: Rc<Self>) -> Result<(), Status> {
         self.deployment_record.ensure().await?;
         self.apply_decisions().await?;

@@ -1,7 +1,8 @@
-//! A shard's side of id allocation: requests ids, tracks the open ones and reports them. Start at `Ids::allocate`.
+//! The shard's side of sequence id allocation: requests ids, and tracks and reports the *open* ones, which
+//! are allocated but may not be stored everywhere yet. Start at `Ids::allocate`.
 //!
-//! The commit loop makes one call at a time. An answer from an epoch older than the latest known one is discarded,
-//! because the shard may already have sent the restarted Sequencer a report without those ids (see
+//! The commit loop makes one call at a time. A response from an epoch older than the latest known one is
+//! discarded, because the shard may already have sent the restarted Sequencer a report without those ids (see
 //! [`crate::sequencer`]).
 
 use std::{cell::RefCell, collections::BTreeMap};
@@ -24,10 +25,11 @@ use crate::{
 pub(super) const TABLE: &str =
     "CREATE TABLE incarnation (id INTEGER PRIMARY KEY CHECK (id = 1), value INTEGER NOT NULL)";
 
-/// How long a shard waits for ids, in milliseconds.
+/// How long a shard waits for the Sequencer to allocate ids, in milliseconds.
 const ALLOCATE_DEADLINE_MS: u32 = 5_000;
 
-/// Allocation attempts per batch. Retrying is safe: the ids of a lost answer just stay unused.
+/// Maximum attempts to allocate ids for one batch. Retrying is safe, because the ids in a lost response are
+/// never used.
 const ALLOCATE_ATTEMPTS: u32 = 3;
 
 /// The ids allocated for one batch.
@@ -35,14 +37,14 @@ const ALLOCATE_ATTEMPTS: u32 = 3;
 pub(super) struct Allocation {
     /// The first id of the range.
     pub(super) first: u64,
-    /// The time of the first id, in nanoseconds since the Unix epoch.
+    /// The timestamp assigned to the first id, in nanoseconds since the Unix epoch.
     first_ns: u64,
     /// The Router instance at the time of allocation.
     pub(super) router_instance: String,
 }
 
 impl Allocation {
-    /// The `server_ns` of the publish whose first id is `sequence_id`. Times rise with ids.
+    /// Returns the timestamp of the publish whose first id is `sequence_id`. Timestamps increase with ids.
     pub(super) fn server_ns(&self, sequence_id: u64) -> u64 {
         self.first_ns.saturating_add(sequence_id - self.first)
     }
@@ -50,7 +52,8 @@ impl Allocation {
 
 #[derive(Debug, Default)]
 struct State {
-    /// 0 from a restart until the first call.
+    /// A counter that increases with every restart of the shard. It is 0 after a restart until it is first
+    /// needed.
     incarnation: u64,
     call: u64,
     settled: bool,
@@ -58,9 +61,9 @@ struct State {
     allocated: Option<IdRange>,
     /// The ids of decided cross-shard publishes that are not yet known to be applied on all shards.
     open: BTreeMap<Transaction, IdRange>,
-    /// Incremented whenever the reported state changes.
+    /// The revision of the state reported to the Sequencer, incremented whenever that state changes.
     revision: u64,
-    /// The allocator, if this is the only shard.
+    /// The local id allocator, which replaces the Sequencer if this is the only shard.
     local: Option<Allocator>,
 }
 
@@ -72,7 +75,8 @@ pub(super) struct Ids<P> {
 }
 
 impl<P: ObjectPlatform> Ids<P> {
-    /// `open` contains the ids from the stored decision records.
+    /// Creates the id allocation state for `shard`. `open` contains the sequence ids from the stored decision
+    /// records of unfinished cross-shard publishes.
     pub(super) fn new(platform: P, shard: u32, open: BTreeMap<Transaction, IdRange>) -> Self {
         Self {
             platform,
@@ -85,7 +89,8 @@ impl<P: ObjectPlatform> Ids<P> {
         }
     }
 
-    /// Allocates `count` ids, with times from `earliest_ns` on. They stay open until [`Ids::release`].
+    /// Allocates `count` sequence ids, with timestamps no earlier than `earliest_ns`. The ids are reported to
+    /// the Sequencer as open (not yet stored) until [`Ids::release`] is called.
     pub(super) async fn allocate(
         &self,
         record: &DeploymentRecord,
@@ -114,21 +119,24 @@ impl<P: ObjectPlatform> Ids<P> {
         Err(failure)
     }
 
-    /// Closes the latest allocation. Call it once its ids are stored or will never be used.
+    /// Stops reporting the latest allocation as open. Call this once its ids have been stored or will never
+    /// be used.
     pub(super) fn release(&self) {
         let mut state = self.state.borrow_mut();
         state.allocated = None;
         state.revision += 1;
     }
 
-    /// Keeps the ids of a decided publish open until [`Ids::close`].
+    /// Keeps reporting the ids of a decided cross-shard publish as open (not yet stored everywhere) until
+    /// [`Ids::close`] is called.
     pub(super) fn keep_open(&self, transaction: Transaction, ids: Option<IdRange>) {
         let mut state = self.state.borrow_mut();
         state.open.extend(ids.map(|ids| (transaction, ids)));
         state.revision += 1;
     }
 
-    /// Closes the ids of a publish that is applied on all shards and whose record is deleted.
+    /// Stops reporting a cross-shard publish's ids as open. Call this once it is applied on all shards and
+    /// its decision record is deleted.
     pub(super) fn close(&self, transaction: Transaction) {
         let mut state = self.state.borrow_mut();
         state.open.remove(&transaction);
@@ -141,7 +149,8 @@ impl<P: ObjectPlatform> Ids<P> {
         Ok(self.state.borrow().incarnation)
     }
 
-    /// Reports the open ids to the Sequencer. Afterwards, allocations from earlier epochs are ignored.
+    /// Returns the report of open (allocated but unfinished) ids for the Sequencer. From then on, allocations
+    /// from epochs before the request's are ignored.
     pub(super) fn report(&self, request: ReportRequest) -> Result<ShardReport, Status> {
         self.ensure_incarnation()?;
         let mut state = self.state.borrow_mut();
@@ -222,14 +231,15 @@ impl<P: ObjectPlatform> Ids<P> {
         })
     }
 
-    /// Marks the allocation call as finished. A late answer is ignored.
+    /// Marks the current allocation call as finished. Any response that arrives later is ignored.
     fn settle(&self) {
         let mut state = self.state.borrow_mut();
         state.settled = true;
         state.revision += 1;
     }
 
-    /// Handles an allocation answer. Returns `None` if it is unusable and the call must be retried.
+    /// Handles the response to an id allocation request. Returns `None` if the response is unusable and the
+    /// call must be retried.
     fn conclude(&self, response: AllocateResponse, count: u32) -> Result<Option<Allocation>, Status> {
         self.settle();
         let mut state = self.state.borrow_mut();
@@ -238,8 +248,8 @@ impl<P: ObjectPlatform> Ids<P> {
         }
         state.epoch = state.epoch.max(response.epoch);
         if let Some(later) = response.later_incarnation {
-            // Storage was restored to an earlier state, so skip ahead. If a newer instance has replaced this one
-            // instead, storage rejects the write.
+            // The Sequencer has seen a later incarnation, so skip past it in case storage was restored to an
+            // earlier state. If instead a newer instance has replaced this one, storage rejects the write.
             state.incarnation = later + 1;
             state.call = 0;
             self.persist(state.incarnation).map_err(status::from_sql_error)?;
@@ -289,7 +299,8 @@ impl<P: ObjectPlatform> Ids<P> {
         Ok(())
     }
 
-    /// Increments the stored incarnation once per restart. It is durable before any call that uses it is sent.
+    /// Increments the stored incarnation (the shard's restart counter) once per restart. The new value is
+    /// durable before any call that uses it is sent.
     fn ensure_incarnation(&self) -> Result<(), Status> {
         let mut state = self.state.borrow_mut();
         if state.incarnation == 0 {

@@ -1,7 +1,7 @@
-//! Records which streams want which topics, in about 20 bytes for each pair.
+//! Records which streams subscribe to which topics, using about 20 bytes per pair.
 //!
-//! A topic is stored as 64 bits of its hash. If two topics ever shared them, a stream would get a push for a topic that
-//! it has not registered, and its session would ignore that push.
+//! A topic is stored as 64 bits of its hash. If two topics ever collided, a stream would receive a push for a
+//! topic that it has not registered, which its session would ignore.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,8 @@ pub(super) type Fingerprint = [u8; 8];
 
 #[derive(Debug, Default)]
 pub(super) struct Interests {
-    /// Topics with the numbers of their streams. Includes pairs of closed streams.
+    /// The subscriptions, as pairs of topic fingerprint and stream number. Includes pairs of closed streams
+    /// that have not been purged yet.
     pairs: BTreeSet<(Fingerprint, u32)>,
     closed_pairs: usize,
     streams: BTreeMap<SocketId, Stream>,
@@ -29,7 +30,7 @@ struct Stream {
 
 pub(super) fn fingerprint(topic: &[u8]) -> Fingerprint {
     let hash = Sha256::digest(topic);
-    // The first eight bytes chose the shard, so they differ less.
+    // Skip the first eight bytes: they select the shard, so they vary less among one shard's topics.
     std::array::from_fn(|index| hash[8 + index])
 }
 
@@ -42,7 +43,7 @@ impl Interests {
         self.pairs.is_empty()
     }
 
-    /// Adds a stream without topics, unless it is known.
+    /// Adds a stream with no topics, unless it is already known.
     pub(super) fn open(&mut self, socket: SocketId) {
         if self.knows(socket) {
             return;
@@ -61,7 +62,8 @@ impl Interests {
         );
     }
 
-    /// Removes a stream. Finding its pairs takes a scan, which waits until it frees a quarter of all pairs.
+    /// Removes a stream. Purging its subscriptions takes a full scan, so that is deferred until more than a
+    /// quarter of all subscriptions belong to closed streams.
     pub(super) fn close(&mut self, socket: SocketId) {
         let Some(stream) = self.streams.remove(&socket) else {
             return;
@@ -88,7 +90,7 @@ impl Interests {
         }
     }
 
-    /// The open streams that want `topic`.
+    /// Returns the open streams that subscribe to `topic`.
     pub(super) fn sockets_of(&self, topic: &[u8]) -> impl Iterator<Item = SocketId> {
         let topic = fingerprint(topic);
         let pairs = self.pairs.range((topic, 0)..=(topic, u32::MAX));

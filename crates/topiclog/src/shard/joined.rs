@@ -1,8 +1,9 @@
-//! Reads a page as one SQL value. Passing a row from SQLite to the object costs several times more than finding it. So
-//! if a page fits one value, SQLite concatenates its rows, and `cut` splits them without copying.
+//! Reads a page as a single SQL value. Passing a row from SQLite to the object costs several times more than
+//! finding it, so if a page fits in one value, SQLite concatenates its rows and `cut` splits them without
+//! copying.
 //!
-//! Each row starts with hexadecimal numbers: the topic's index in the request, the sequence id, the body length and the
-//! commit-or-proposal flag. The two timestamps, the hash and the body follow as stored.
+//! Each row starts with four hexadecimal numbers: the topic's index in the request, the sequence id, the body
+//! length and the commit-or-proposal flag. The two timestamps, the hash and the body follow as stored.
 
 use bytes::{Buf as _, Bytes};
 use conclave_proto::conclave::internal::v1::{StoredEnvelope, TopicPosition, store_response::Receipt};
@@ -30,10 +31,11 @@ const HASH_BYTES: usize = 32;
 pub(super) const HEAD_BYTES: u64 =
     (TOPIC_INDEX_DIGITS + ID_DIGITS + LENGTH_DIGITS + 1 + 2 * TIME_BYTES + HASH_BYTES) as u64;
 
-/// Maximum size of a joined value, in bytes. A Durable Object's limit is 2 MB.
+/// Maximum size of the SQL value that holds a page's concatenated rows, in bytes. A Durable Object's limit is
+/// 2 MB.
 pub(super) const BYTES_MAX: u64 = 1_900_000;
 
-/// Splits a joined value into envelopes.
+/// Splits a page's concatenated rows into envelopes.
 ///
 /// # Errors
 /// Fails if the value is malformed.
@@ -59,7 +61,7 @@ pub(super) fn cut(mut joined: Bytes, asked: &[TopicPosition]) -> Result<Vec<Stor
     Ok(envelopes)
 }
 
-/// Takes a hexadecimal number from the front.
+/// Consumes `digits` hexadecimal digits from the front of `joined`, and returns their value.
 pub(super) fn number(joined: &mut Bytes, digits: usize) -> Result<u64, SqlError> {
     let mut number = 0;
     for digit in joined.get(..digits).ok_or_else(torn)? {

@@ -1,4 +1,5 @@
-//! A shard's lock table: exclusive locks, in memory, on the topics and claims of prepared cross-shard publishes.
+//! A shard's lock table: exclusive locks, in memory, on the topics and claims of prepared cross-shard
+//! publishes.
 
 use std::collections::{HashMap, HashSet};
 
@@ -77,7 +78,7 @@ impl LockTable {
         self.holders.remove(&transaction);
     }
 
-    /// Whether the transaction has taken its locks, and not released them yet.
+    /// Returns whether `transaction` currently holds its locks.
     pub(super) fn has_holder(&self, transaction: Transaction) -> bool {
         self.holders.contains(&transaction)
     }

@@ -1,5 +1,5 @@
-//! A shard's lookups: whether envelopes are already stored, and which inbox an identifier or handle belongs to
-//! (API-222, API-270, API-299). Each call does all its reads with no await in between.
+//! A shard's lookups: whether envelopes are already stored, and which inbox an identifier or handle belongs
+//! to (API-222, API-270, API-299). Each call does all its reads with no await in between.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -16,7 +16,7 @@ use super::{
 use crate::{platform::ObjectPlatform, status};
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Handles the "find" call.
+    /// Handles the "find" call: returns whether each of the given envelopes is already stored.
     pub(super) async fn find(&self, request: FindRequest) -> Result<FindResponse, Status> {
         self.deployment_record.ensure().await?;
         let is_stored = |key: &Key| {
@@ -33,7 +33,8 @@ impl<P: ObjectPlatform> Shard<P> {
             .map_err(status::from_sql_error)
     }
 
-    /// Handles the "resolve" call.
+    /// Handles the "resolve" call: returns the inbox that each of the given handles and identifiers belongs
+    /// to.
     pub(super) async fn resolve(&self, request: ResolveRequest) -> Result<ResolveResponse, Status> {
         self.deployment_record.ensure().await?;
         let sql = self.platform.sql();
@@ -47,7 +48,8 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 }
 
-/// Runs `statement` over `keys`. Returns one value per key, in order; empty if not found.
+/// Runs `statement` over `keys`, and returns one value per key, in order. The value is empty if the key was
+/// not found.
 fn look_up(sql: &impl Sql, statement: &str, keys: &[Bytes]) -> Result<Vec<Bytes>, SqlError> {
     let mut found = vec![Bytes::new(); keys.len()];
     if keys.is_empty() {

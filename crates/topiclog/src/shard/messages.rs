@@ -1,4 +1,4 @@
-//! Answers the messages that a session sends on its stream to a shard: registrations, reads and publishes.
+//! Handles the messages that a session sends over its stream to a shard: registrations, reads and publishes.
 
 use std::rc::Rc;
 
@@ -18,8 +18,8 @@ use crate::{
 };
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Handles a message from a stream, and closes the stream if the message is malformed or unknown. Returns the failure of a
-    /// publish, for the log.
+    /// Handles a message from a stream, and closes the stream if the message is malformed or unknown. If the
+    /// message was a publish that failed, returns its error for logging.
     pub async fn message(self: Rc<Self>, socket: SocketId, message: Bytes) -> Option<Status> {
         let decoded = answer::decode_request::<ToShard>(message.clone()).ok();
         let record = async {
@@ -49,7 +49,8 @@ impl<P: ObjectPlatform> Shard<P> {
         None
     }
 
-    /// Runs a publish exactly as a call would. Its failure is part of the answer, and leaves the stream open.
+    /// Handles a publish sent over a stream exactly like a "store" call. A failure is sent in the response,
+    /// leaving the stream open, and is also returned for logging.
     async fn store_for(self: &Rc<Self>, socket: SocketId, Store { id, request }: Store) -> Option<Status> {
         let answered = Rc::clone(self).handle("store", request).await;
         let failure = answered.result.as_ref().err().cloned();
@@ -59,7 +60,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 }
 
-/// Answers a message with a failure, which makes the session end the stream.
+/// Responds to a stream's message with `failure`, which makes the session end the stream.
 pub(crate) fn refuse_message(platform: &impl ObjectPlatform, socket: SocketId, failure: Status) {
     send(platform, socket, Outgoing::Failure(answer::to_failure(failure)));
 }

@@ -1,23 +1,27 @@
-//! The shard object: stores and orders the topics of its slots, serves reads, and pushes new envelopes to streams.
+//! The shard object, which stores and orders the topics in its slots, serves reads, and pushes new envelopes
+//! to streams.
 //!
 //! - [`commit`]: the loop that writes envelopes, using `queue`, `batch` and `rows`. Start here;
-//! - [`coordinate`], [`participate`]: the two sides of a cross-shard publish, using `decide`, `finish` and `prepared`;
+//! - [`coordinate`], [`participate`]: the two sides of a cross-shard publish, using `decide`, `finish` and
+//!   `prepared`;
 //! - `locks`, `conditions`: locks and precondition checks;
-//! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that `sparing` keeps;
+//! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that `sparing`
+//!   keeps;
 //! - `operator`: measures and deletes topics for the operator;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
-//! - `usage`: the storage budgets of callers;
-//! - `ids`: requests sequence ids and times; `times`: remembers the latest time;
+//! - `usage`: callers' storage budgets;
+//! - `ids`: requests sequence ids and timestamps; `times`: tracks the latest timestamp;
 //! - `read`, `joined`: read pages, newest envelopes and heads;
-//! - `lookup`, `associations`: find duplicates, and inboxes by identifier or handle;
-//! - `messages`: answers the messages of streams; `runs`: reads their history;
-//! - `subscribers`, `interests`: the streams and their topics; `filter_index`, `topic_filter`: find them after hibernation;
-//! - `push`: lists envelopes for the Dispatcher, and hands them over;
-//! - `freezing`, `split`, `prune`: the shard in a [reshard](crate::reshard);
+//! - `lookup`, `associations`: find duplicates, and look up inboxes by identifier or handle;
+//! - `messages`: handles messages from streams; `runs`: reads history for streams;
+//! - `subscribers`, `interests`: the streams and their topics; `filter_index`, `topic_filter`: find them
+//!   again after hibernation;
+//! - `push`: queues envelopes that need a push notification, and hands them over to the Dispatcher;
+//! - `freezing`, `split`, `prune`: the shard's role in a [reshard](crate::reshard);
 //! - `schema`: the tables.
 //!
-//! A shard has no timers while it is idle, so that it can hibernate. The platform delays its output (answers, calls, messages) until
-//! every earlier write is durable.
+//! An idle shard has no timers, so that it can hibernate. The platform holds back a shard's output
+//! (responses, calls and messages) until every earlier write is durable.
 
 mod archiving;
 mod associations;
@@ -83,7 +87,8 @@ pub(crate) use messages::refuse_message;
 
 pub(crate) use schema::SCHEMA;
 
-/// One shard.
+/// One of the backend's databases. A shard stores and orders a subset of the topics, serves reads, and pushes
+/// new envelopes to streams.
 #[derive(Debug)]
 pub struct Shard<P: ObjectPlatform> {
     platform: P,
@@ -102,18 +107,18 @@ pub struct Shard<P: ObjectPlatform> {
     usage: usage::Usage,
     push: push::PushList,
     archiving: archiving::Archiving<P>,
-    /// The memory for publishes and archive reads that wait in this isolate.
+    /// The memory pool for the publishes and archive reads in flight in this isolate.
     memory: Pool,
-    /// The slots for cross-shard publishes that this shard coordinates.
+    /// The pool that limits how many cross-shard publishes this shard coordinates concurrently.
     cross_shard_slots: Pool,
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Opens shard `index`. If the configuration differs from the deployment record, this succeeds but later calls
-    /// fail.
+    /// Opens shard `index`. If the configuration differs from the deployment record, opening succeeds but
+    /// later calls fail.
     ///
     /// # Errors
-    /// [`OpenError`]; opening can be retried.
+    /// Returns an [`OpenError`], after which opening can be retried.
     pub(crate) fn open(
         platform: P,
         index: u32,
@@ -153,7 +158,7 @@ impl<P: ObjectPlatform> Shard<P> {
         }))
     }
 
-    /// Runs a method called by [`crate::platform::Platform::call`].
+    /// Handles a call to `method` made through [`crate::platform::Platform::call`].
     pub async fn handle(self: Rc<Self>, method: &str, request: Bytes) -> Answered<Encoded> {
         let result = self.dispatch(method, request).await;
         Answered {
@@ -240,7 +245,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(StoredNewest { results })
     }
 
-    /// Reports this shard's open ids to the Sequencer.
+    /// Handles the Sequencer's "report" call by returning this shard's open sequence ids: those that are
+    /// allocated but may not be stored everywhere yet.
     fn report(&self, request: ReportRequest) -> Result<ShardReport, Status> {
         self.flush_finished()?;
         let report = self.ids.report(request)?;

@@ -1,4 +1,5 @@
-//! The operator's commands on a shard's tables. Each call does a limited amount of work, and the command line repeats it.
+//! The operator's commands on a shard's tables. Each call does a bounded amount of work, and the command-line
+//! tool repeats it until the command is complete.
 
 use std::cmp::Reverse;
 
@@ -16,14 +17,15 @@ use crate::{
     status::from_sql_error,
 };
 
-/// The most entries in a list of the largest callers.
+/// Maximum entries in the list of callers that have published the most bytes.
 const CALLERS_MAX: u32 = 1_000;
-/// Envelopes that one call measures.
+/// Maximum envelopes scanned per call when finding the largest topics.
 const SCAN_ROWS: u32 = 2_000;
-/// Envelopes that one call deletes.
+/// Maximum envelopes deleted per call when deleting a topic.
 const DELETE_ROWS: u32 = 100;
 
-/// Sums the envelopes after a position, by topic. `length` does not load a body.
+/// Selects the count and total size per topic of the next envelopes after a `(topic_id, seq)` position.
+/// SQLite's `length` does not load the body.
 const SCAN: &str = "SELECT topic_id, max(seq), count(*), sum(size), (SELECT topic FROM topic WHERE id = topic_id) FROM (\
      SELECT topic_id, seq, coalesce(archived_bytes, length(body)) AS size FROM envelope \
      WHERE topic_id = ?1 AND seq > ?2 UNION ALL \
@@ -31,16 +33,18 @@ const SCAN: &str = "SELECT topic_id, max(seq), count(*), sum(size), (SELECT topi
      WHERE topic_id > ?1 ORDER BY topic_id, seq LIMIT ?3) \
      GROUP BY topic_id ORDER BY topic_id";
 
-/// The topic's own row stays, because a batch that waits for its ids may refer to it.
+/// Deletes up to `?3` of a topic's oldest envelopes, through sequence id `?2`. The topic's own row is kept,
+/// because a batch that is waiting for its ids may refer to it.
 const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelope \
      WHERE topic_id = (SELECT id FROM topic WHERE topic = ?1) AND seq <= ?2 ORDER BY seq LIMIT ?3) RETURNING seq";
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Runs a command of the operator.
+    /// Runs an operator command on this shard.
     pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
         if let Command::DeleteTopic { topic, .. } = command {
             self.access.get().check("delete-topic")?;
-            // A reshard may have switched since the Worker chose this shard, which then has only a copy of the topic.
+            // A reshard may have switched the routing since the Worker chose this shard, leaving only a stale
+            // copy of the topic here.
             if let Ok(routing) = self.deployment_record.routing()
                 && routing.shard_of(topic.as_bytes()) != self.index
             {
@@ -64,8 +68,8 @@ fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
     response.map_err(from_sql_error)
 }
 
-/// Measures the next envelopes, and lists the `limit` largest topics among them. A topic that spans several calls is
-/// reported with its running total, which the cursor carries.
+/// Scans the next batch of envelopes after `cursor`, and lists the `limit` largest topics among them. A topic
+/// that spans several calls is reported with its running total, which the cursor carries.
 fn largest_topics(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<Body, SqlError> {
     let [after_topic, after_id, envelopes_before, bytes_before] = cursor;
     let mut topics = Vec::new();
@@ -112,8 +116,8 @@ fn largest_callers(sql: &impl Sql) -> Result<Body, SqlError> {
     Ok(json!({ "callers": callers }).into())
 }
 
-/// Deletes the oldest envelopes of a topic. The cursor is the topic's head at the first call, so that a caller who keeps
-/// publishing cannot keep the command running.
+/// Deletes a batch of a topic's oldest envelopes. `cursor` is the topic's head at the time of the first call,
+/// so that a caller who keeps publishing cannot keep the command running forever.
 fn delete_topic(sql: &impl Sql, topic: &Topic, cursor: Option<u64>) -> Result<Body, SqlError> {
     let topic = bytes::Bytes::copy_from_slice(topic.as_bytes());
     let head = match cursor {

@@ -1,8 +1,8 @@
-//! The participant in the two-phase commit of a cross-shard publish: `prepare`, then `apply` or `abort`. If neither
-//! arrives, the participant asks the coordinator for the outcome.
+//! The participant in the two-phase commit of a cross-shard publish: `prepare`, then `apply` or `abort`. If
+//! neither arrives, the participant asks the coordinator for the outcome.
 //!
-//! A prepared part is durable and locks its topics and claims, so it can always be applied. Only the coordinator can
-//! end it; the participant never times out.
+//! A prepared part is durable and locks its topics and claims, so it can always be applied. Only the
+//! coordinator can commit or abort it; the participant never times out.
 
 use std::{
     cell::{Cell, RefCell},
@@ -67,7 +67,8 @@ impl Participant {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Handles the "prepare" call. A repeated call gets the same answer.
+    /// Handles the "prepare" call, the first phase of a cross-shard publish. Repeating the call returns the
+    /// same response.
     pub(super) async fn prepare(self: &Rc<Self>, request: PrepareRequest) -> Result<PrepareResponse, Status> {
         let transaction = transaction_of(request.transaction.as_ref())?;
         self.deployment_record.ensure().await?;
@@ -84,7 +85,8 @@ impl<P: ObjectPlatform> Shard<P> {
             .await
     }
 
-    /// Queues a part for the commit loop to prepare, and waits for the result.
+    /// Queues this shard's part of a cross-shard publish for the commit loop to prepare, and waits for the
+    /// result.
     pub(super) async fn queue_prepare(
         self: &Rc<Self>,
         transaction: Transaction,
@@ -107,7 +109,8 @@ impl<P: ObjectPlatform> Shard<P> {
         })
     }
 
-    /// Prepares a part whose topics are unlocked. The platform delays the answer until the writes are durable.
+    /// Prepares this shard's part of a cross-shard publish, whose topics must be unlocked. The platform holds
+    /// back the response until the writes are durable.
     pub(super) fn prepare_now(self: &Rc<Self>, preparing: Preparing) {
         let Preparing {
             transaction,
@@ -150,7 +153,9 @@ impl<P: ObjectPlatform> Shard<P> {
             found.push(Found { stored });
         }
         if self.commit.locks.borrow().has_holder(transaction) {
-            // A duplicate's topic is not locked. A decision that counts a deleted one as new could never be applied.
+            // This is a repeated prepare. A duplicate envelope's topic is not locked, so the original may
+            // have been deleted since the first prepare. A decision that counted it as new could never be
+            // applied.
             let (kept, _) = prepared::read(sql, transaction).map_err(from_sql_error)?;
             return match kept.len() == fresh.len() {
                 true => Ok(self.prepared_answer(found, true)),
@@ -212,7 +217,8 @@ impl<P: ObjectPlatform> Shard<P> {
         }
     }
 
-    /// Handles the "apply" call. Does nothing if the transaction is already applied or was never prepared.
+    /// Handles the "apply" call, which commits this shard's prepared part of a cross-shard publish. Does
+    /// nothing if the transaction is already applied or was never prepared.
     pub(super) async fn apply(self: &Rc<Self>, request: ApplyRequest) -> Result<ApplyResponse, Status> {
         self.apply_decided(&request).await.map(|()| ApplyResponse {})
     }
@@ -277,7 +283,7 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(fresh)
     }
 
-    /// Handles the "abort" call.
+    /// Handles the "abort" call: discards this shard's part of a cross-shard publish and releases its locks.
     pub(super) fn abort(self: &Rc<Self>, request: AbortRequest) -> Result<AbortResponse, Status> {
         self.drop_prepared(transaction_of(request.transaction.as_ref())?)?;
         Ok(AbortResponse {})

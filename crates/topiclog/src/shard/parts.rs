@@ -106,8 +106,8 @@ pub(super) fn receipts(
         .ok_or_else(|| Status::internal("an envelope of a publish has no receipt"))
 }
 
-/// Maps each new envelope's position in the request to its offset from the publish's first id. Ids are assigned by
-/// shard, then in request order.
+/// Maps each new envelope's position in the request to its offset from the publish's first id. Ids are
+/// assigned by shard, then in request order.
 pub(super) fn offsets(parts: &Parts, prepared: &BTreeMap<u32, Prepared>) -> BTreeMap<u32, u64> {
     let new_positions = parts.positions.iter().flat_map(|(shard, positions)| {
         let found = prepared.get(shard).map_or(&[][..], |answer| &answer.found);

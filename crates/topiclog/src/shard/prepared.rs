@@ -1,4 +1,5 @@
-//! Tables for the prepared parts of cross-shard publishes. The rows survive a restart and are invisible to reads.
+//! Tables for the prepared parts of cross-shard publishes. The rows survive a restart and are invisible to
+//! reads.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -109,7 +110,7 @@ pub(super) fn insert(
     })
 }
 
-/// The envelopes of a transaction, in the order prepared, and its claims.
+/// Returns a transaction's prepared envelopes, in the order prepared, and its claims.
 pub(super) fn read(
     sql: &impl Sql,
     transaction: Transaction,
@@ -160,7 +161,7 @@ pub(super) fn insert_associations(
         })
 }
 
-/// The associations of a transaction, in the order prepared.
+/// Returns a transaction's prepared identifier-to-inbox associations, in the order prepared.
 pub(super) fn read_associations(
     sql: &impl Sql,
     transaction: Transaction,

@@ -1,7 +1,9 @@
-//! Deletes the rows that a [reshard](crate::reshard) has given to other shards, in limited steps. Start at `step`.
+//! Deletes the rows that a [reshard](crate::reshard) has reassigned to other shards, in bounded steps. Start
+//! at `step`.
 //!
-//! The shard serves meanwhile. No request reaches those rows, because each is routed by the new count. Listed pushes are left
-//! to the hand-over, and the Dispatcher ignores those that it gets twice.
+//! The shard keeps serving in the meantime. No request reaches those rows, because requests are routed by the
+//! new shard count. Queued push events are still handed over as usual, and the Dispatcher ignores any that it
+//! receives twice.
 
 use conclave_sql::{Sql, SqlError, Value};
 use serde::{Deserialize, Serialize};
@@ -12,17 +14,19 @@ use super::{
 };
 use crate::{archive::catalog::integers, routing::Routing};
 
-/// The rows that one step looks at. In a large shard each changes two pages of indexes, and publishes wait while those are written.
+/// Maximum rows scanned by one pruning step. In a large shard each row changes two index pages, and publishes
+/// have to wait while those are written.
 const STEP_ROWS: u32 = 1_000;
-/// A step ends with the envelope that makes its bodies reach this size, in bytes.
+/// The total size of envelope bodies at which a pruning step stops, in bytes. The envelope that reaches the
+/// limit is included.
 const STEP_BYTES: u64 = 4 << 20;
 
-/// Where the next step begins.
+/// The position at which the next step of pruning after a reshard resumes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Cursor {
-    /// After this sequence id.
+    /// Resume in the `envelope` table, after the sequence id `after`.
     Envelopes { after: u64 },
-    /// In this table, after this key.
+    /// Resume in `table`, after the key `after`.
     Keys { table: String, after: Vec<u8> },
 }
 
@@ -32,8 +36,8 @@ impl Default for Cursor {
     }
 }
 
-/// Deletes the next rows that `routing` does not give to `shard`. Returns the next cursor, if work is left, and the number of
-/// deleted envelopes.
+/// Deletes the next batch of rows that `routing` no longer assigns to `shard`. Returns the next cursor, or
+/// `None` when finished, and the number of envelopes deleted.
 pub(crate) fn step(
     sql: &impl Sql,
     cursor: Cursor,
@@ -74,7 +78,8 @@ fn envelopes(
             "DELETE FROM envelope WHERE seq IN (SELECT value FROM json_each(?))",
             &[list.into()],
         )?;
-        // SQLite frees no page that is more than a third full. So without this, going to twice the shards would free nothing.
+        // Delete and reinsert the remaining rows to repack them. SQLite does not free a page that is more
+        // than a third full, so doubling the shard count would otherwise free no space.
         let own = sql.query(
             "DELETE FROM envelope WHERE seq > ? AND seq <= ? RETURNING *",
             &integers([after, last])?,
@@ -104,7 +109,7 @@ fn keys(
 ) -> Result<Option<Cursor>, SqlError> {
     let mut tables = keyed_tables().skip_while(|(name, _)| *name != table);
     let Some((name, key)) = tables.next() else {
-        // An upgrade has removed the table.
+        // An upgrade has removed the cursor's table, so restart from the first keyed table.
         return Ok(start_of(keyed_tables().next()));
     };
     let scan = format!("SELECT DISTINCT {key} FROM {name} WHERE {key} > ? ORDER BY {key} LIMIT {STEP_ROWS}");
@@ -124,7 +129,7 @@ fn keys(
     })
 }
 
-/// The name and the key column of each table whose rows go by their key.
+/// Returns the name and key column of each table whose rows are assigned to shards by key.
 fn keyed_tables() -> impl Iterator<Item = (&'static str, &'static str)> {
     DESTINATIONS
         .into_iter()

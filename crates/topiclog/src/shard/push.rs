@@ -1,8 +1,9 @@
-//! A shard's transactional outbox for push: lists the eligible envelopes of watched topics, and hands them over to the
-//! Dispatcher (PUSH-257). Start at `list_for_push`.
+//! A shard's transactional outbox for push notifications: queues an event for each eligible envelope on a
+//! watched topic, and hands the events over to the Dispatcher (PUSH-257). Start at `list_for_push`.
 //!
-//! An envelope is listed in the transaction that stores it, and stays listed until the Dispatcher has stored its
-//! deliveries. An envelope on a topic that nobody subscribes to writes nothing, and wakes nobody.
+//! An event is queued in the transaction that stores its envelope, and stays queued until the Dispatcher has
+//! stored its deliveries. An envelope on a topic without push subscriptions causes no extra write and does
+//! not wake the Dispatcher.
 
 use std::{cell::Cell, rc::Rc};
 
@@ -25,14 +26,16 @@ pub(super) const TOPIC_TABLE: &str =
     "CREATE TABLE push_topic (topic BLOB PRIMARY KEY, version INTEGER NOT NULL) WITHOUT ROWID";
 pub(super) const EVENT_TABLE: &str = "CREATE TABLE push_event (seq INTEGER PRIMARY KEY, event BLOB NOT NULL)";
 
-/// The most envelopes in one hand-over.
+/// Maximum push events sent to the Dispatcher in one call.
 const HAND_OVER_EVENTS: u32 = 256;
-/// A hand-over ends with the envelope that makes its bodies reach this size, in bytes.
+/// The total size of envelope bodies at which a batch of push events for the Dispatcher is cut off, in bytes.
+/// The envelope that reaches the limit is included.
 const HAND_OVER_BYTES: usize = 1 << 20;
-/// How long the Dispatcher may take to answer, in milliseconds.
+/// The deadline for handing push events over to the Dispatcher, in milliseconds.
 const HAND_OVER_DEADLINE_MS: u32 = 10_000;
 
-/// What a shard remembers of its tables for push. The first two may be set although their table is empty.
+/// The in-memory state of a shard's push outbox. `has_topics` and `has_events` are conservative: they may be
+/// set even though the corresponding table is empty.
 #[derive(Debug)]
 pub(super) struct PushList {
     has_topics: Cell<bool>,
@@ -64,7 +67,7 @@ impl PushList {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Handles the "watch" call.
+    /// Handles the "watch" call: starts queueing push events for the given topics, and returns their heads.
     pub(super) fn watch(&self, request: &Watch) -> Result<Heads, Status> {
         self.push.has_topics.set(true);
         self.change_watched(
@@ -76,7 +79,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(Heads { sequence_ids })
     }
 
-    /// Handles the "unwatch" call. It may arrive after a later "watch".
+    /// Handles the "unwatch" call: stops queueing push events for the given topics. The call may arrive after
+    /// a later "watch", so topics watched with a newer version are left alone.
     pub(super) fn unwatch(&self, request: &Watch) -> Result<(), Status> {
         self.change_watched("DELETE FROM push_topic WHERE topic = ? AND version <= ?", request)
     }
@@ -88,7 +92,8 @@ impl<P: ObjectPlatform> Shard<P> {
             .map_err(from_sql_error)
     }
 
-    /// Lists the envelopes that need a push. Call it in their transaction, and `hand_over_soon` after it.
+    /// Adds the envelopes that need a push notification to the outbox. Call this in the transaction that
+    /// stores them, and call `hand_over_soon` afterwards.
     pub(super) fn list_for_push(&self, fresh: &[Fresh]) -> Result<(), SqlError> {
         if !self.push.has_topics.get() {
             return Ok(());
@@ -113,7 +118,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(())
     }
 
-    /// Starts the hand-over, unless it is running or nothing is listed. After a failure, the alarm starts it again.
+    /// Starts sending queued push events to the Dispatcher in the background, unless that is already in
+    /// progress or the outbox is empty. After a failure, the alarm retries.
     pub(super) fn hand_over_soon(self: &Rc<Self>) {
         if self.push.is_idle() || self.push.is_handing_over.replace(true) {
             return;
@@ -141,7 +147,8 @@ impl<P: ObjectPlatform> Shard<P> {
             HAND_OVER_DEADLINE_MS,
         );
         answer::decode(call.await?).result?;
-        // By id, because a cross-shard publish may have listed lower ids in the meantime.
+        // Delete by exact id rather than by range, because a cross-shard publish may have queued lower ids in
+        // the meantime.
         let statement = "DELETE FROM push_event WHERE seq IN (SELECT value FROM json_each(?))";
         let ids = serde_json::Value::from(ids).to_string();
         self.platform
@@ -151,7 +158,7 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 }
 
-/// Reads the events of the next hand-over, and their ids.
+/// Reads the next batch of push events to send to the Dispatcher, along with their sequence ids.
 fn oldest_events(sql: &impl Sql) -> Result<(Vec<u64>, Vec<Event>), SqlError> {
     let mut ids = Vec::new();
     let mut events = Vec::new();
@@ -164,7 +171,7 @@ fn oldest_events(sql: &impl Sql) -> Result<(Vec<u64>, Vec<Event>), SqlError> {
             expected: "an event",
             found: "other bytes",
         })?;
-        // The body may have moved to the archive, or be deleted.
+        // The body may have been archived or deleted since the event was queued.
         let body = "SELECT body FROM envelope WHERE seq = ?";
         if event.needs_body()
             && let Some(stored) = sql.query(body, &[Value::integer(sequence_id)?])?.first()

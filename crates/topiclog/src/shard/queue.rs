@@ -1,11 +1,12 @@
-//! The commit loop's queue, limited in items and bytes. Start at `Queue::next`.
+//! The commit loop's queue, bounded in both items and bytes. Start at `Queue::next`.
 //!
-//! An item that needs a locked topic is *parked* until the lock is released. Later items that share a topic with it are
-//! parked too. So a publish to many topics cannot starve.
+//! An item that needs a locked topic is *parked* until the lock is released. Later items that share a topic
+//! with it are parked too, so that a publish to many topics cannot starve.
 //!
-//! The order is self-clocked fair queueing between callers. An item's *finish tag* is its own work added to the tag of its
-//! caller's previous item, or to the *virtual time*: the tag now being served. The lowest tag goes first. So a small
-//! publish overtakes another caller's backlog, and one caller's publishes to a topic stay in arrival order.
+//! Items are ordered by self-clocked fair queueing between callers. An item's *finish tag* is its own work
+//! plus the tag of its caller's previous item or the *virtual time* (the tag currently being served),
+//! whichever is greater. The lowest tag is served first, so a small publish overtakes another caller's
+//! backlog, while one caller's publishes to a topic stay in arrival order.
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 
@@ -31,20 +32,23 @@ pub const QUEUE_PUBLISHES_MAX: usize = 4_096;
 /// Maximum queued bytes. A single publish may exceed it.
 pub const QUEUE_BYTES_MAX: usize = 32 << 20;
 
-/// Each envelope is one unit of work, and so is each block of this many bytes.
+/// The number of body bytes that count as one unit of work in fair queueing. Each envelope counts as one more
+/// unit.
 const BYTES_PER_WORK: usize = 4_096;
-/// A batch with several callers ends at this much work, so that a small publish does not wait for a large one.
+/// Maximum units of work in a batch that has several callers, so that a small publish does not have to wait
+/// for a large one.
 const SHARED_BATCH_WORK_MAX: u64 = 256;
 
 /// Envelopes to store, with their preconditions, claims and associations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Content {
-    /// Who is charged. Fair queueing counts the work for the first one.
+    /// The callers charged for the publish. Fair queueing attributes the work to the first one.
     pub(super) callers: Vec<CallerId>,
     pub(super) envelopes: Vec<NewEnvelope>,
     pub(super) preconditions: Vec<Precondition>,
     pub(super) claims: Vec<Claim>,
-    /// These need no locks: sequence ids order them, whenever they are written.
+    /// The identifier-to-inbox associations that the publish changes. They need no locks, because their
+    /// sequence ids order them regardless of when they are written.
     pub(super) associations: Vec<Association>,
 }
 
@@ -53,7 +57,7 @@ impl Content {
         self.envelopes.iter().map(|envelope| envelope.body.len()).sum()
     }
 
-    /// Returns the distinct topics and claims.
+    /// Returns the lock keys for the distinct topics and claims.
     pub(super) fn keys(&self) -> HashSet<Key> {
         let topics = self
             .envelopes
@@ -63,7 +67,7 @@ impl Content {
         topics.chain(claims).collect()
     }
 
-    /// Returns the lowest request index that has a precondition or claim.
+    /// Returns the lowest index in the request of an envelope that has a precondition or claim.
     pub(super) fn lowest_condition(&self) -> Option<u32> {
         let preconditions = self.preconditions.iter().map(|condition| condition.index);
         preconditions
@@ -72,7 +76,7 @@ impl Content {
     }
 }
 
-/// A single-shard publish.
+/// A single-shard publish that is waiting to be committed.
 #[derive(Debug)]
 pub(super) struct Waiting {
     pub(super) content: Content,
@@ -80,12 +84,12 @@ pub(super) struct Waiting {
     pub(super) reply: oneshot::Sender<Result<StoreResponse, Status>>,
 }
 
-/// This shard's part of a publish across shards.
+/// This shard's part of a cross-shard publish, waiting to be prepared.
 #[derive(Debug)]
 pub(super) struct Preparing {
     pub(super) transaction: Transaction,
     pub(super) content: Content,
-    /// Whether to wait for locked topics instead of answering Busy.
+    /// Whether to wait for locked topics instead of responding with Busy.
     pub(super) wait: bool,
     /// Whether this shard is the coordinator, which needs no prepared rows because it makes the decision.
     pub(super) is_coordinator: bool,
@@ -97,7 +101,8 @@ pub(super) struct Preparing {
 pub(super) enum Item {
     Publish(Waiting),
     Prepare(Preparing),
-    /// All participants are prepared. Never blocked, because it already has its locks.
+    /// The commit decision for a cross-shard publish that all participants have prepared. It is never
+    /// blocked, because it already holds its locks.
     Decide(Deciding),
 }
 
@@ -137,13 +142,14 @@ struct Entry {
 }
 
 impl Entry {
-    /// How much of the queue the entry takes, in bytes. Each of the queue's slots counts as an equal part.
+    /// Returns the entry's share of the queue's capacity, in bytes. A small entry counts as at least one
+    /// slot's equal share of `QUEUE_BYTES_MAX`.
     fn weight(&self) -> usize {
         self.bytes.max(QUEUE_BYTES_MAX / QUEUE_PUBLISHES_MAX)
     }
 }
 
-/// The queue is full and the item was dropped.
+/// The error returned when an item is dropped because the commit queue is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct QueueFull;
 
@@ -153,27 +159,29 @@ impl From<QueueFull> for Status {
     }
 }
 
-/// What the loop does next.
+/// The commit loop's next action.
 #[derive(Debug)]
 pub(super) enum Next {
     Nothing,
-    /// Prepare this part; its topics are free.
+    /// Prepare this part of a cross-shard publish, whose topics are unlocked.
     Prepare(Preparing),
-    /// Answer Busy: a topic is not free, and the part must not wait.
+    /// Respond with Busy, because one of the part's topics is locked or contended and the prepare request
+    /// must not wait.
     Busy(Preparing),
     /// Publishes and decisions that are committed together.
     Batch(Vec<Item>),
 }
 
-/// A queue that is first in, first out for each caller and topic.
+/// The commit loop's queue, which is fair between callers and first in, first out for each caller and topic.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
     waiting: VecDeque<Entry>,
-    /// Entries that need a locked key, or a key that an earlier parked entry needs.
+    /// Entries that are blocked because a topic or claim they need is locked, or is needed by an earlier
+    /// parked entry.
     parked: VecDeque<Entry>,
-    /// The topics and claims of the parked entries.
+    /// The topics and claims that the parked (blocked) entries need.
     wanted: HashSet<Key>,
-    /// The highest finish tag that has left `waiting`.
+    /// The virtual time for fair queueing: the highest finish tag of any entry that has left `waiting`.
     virtual_time: u64,
     bytes: usize,
 }
@@ -219,7 +227,8 @@ impl Queue {
         is_full && length > 0 && !matches!(entry.item, Item::Decide(_))
     }
 
-    /// Refuses the last item of the caller that takes most of the queue, unless that would be the newcomer's caller.
+    /// Makes space for `newcomer` by rejecting the last item of the caller that occupies the most of the
+    /// queue. Fails if no other caller occupies more than the newcomer's caller would.
     fn push_out_for(&mut self, newcomer: &Entry) -> Result<(), QueueFull> {
         let mut weights: BTreeMap<&Option<CallerId>, usize> = BTreeMap::new();
         for entry in self.waiting.iter().chain(&self.parked).chain([newcomer]) {
@@ -245,7 +254,8 @@ impl Queue {
         Ok(())
     }
 
-    /// Takes the next batch or prepare, and parks blocked entries.
+    /// Dequeues the next batch or prepare request. Entries that are blocked by locks are set aside (parked)
+    /// until `unpark` is called.
     pub(super) fn next(&mut self, locks: &LockTable) -> Next {
         let mut batch = Vec::new();
         let mut envelopes = 0;
@@ -304,7 +314,8 @@ impl Queue {
         Next::Batch(batch)
     }
 
-    /// Moves the parked entries back to the front of the queue. Call it after releasing locks.
+    /// Moves the parked (lock-blocked) entries back to the front of the queue. Call this after releasing
+    /// locks.
     pub(super) fn unpark(&mut self) {
         self.wanted.clear();
         self.parked.append(&mut self.waiting);
@@ -324,7 +335,8 @@ impl Queue {
     }
 
     fn is_free(&self, entry: &Entry, locks: &LockTable) -> bool {
-        // A repeated prepare writes nothing. It must not wait for its own locks, because its coordinator may wait for it.
+        // A repeated prepare writes nothing. It must not wait for its own locks, because its coordinator may
+        // wait for it.
         let is_repeated = matches!(&entry.item, Item::Prepare(one) if locks.has_holder(one.transaction));
         let is_taken = |key: &Key| locks.is_locked(key) || self.wanted.contains(key);
         is_repeated || !entry.keys.iter().any(is_taken)

@@ -148,7 +148,7 @@ fn a_prepare_comes_after_what_arrived_before_it_and_is_busy_only_where_it_does_n
     assert_eq!(queue.bytes, 0);
 }
 
-/// A publish of `count` envelopes by the caller `name`, on a topic of the same name.
+/// Returns a publish of `count` envelopes by the caller `name`, on a topic of the same name.
 fn publish_by(name: &str, count: usize) -> Item {
     publish(Content {
         callers: vec![CallerId::api_key(name)],

@@ -1,11 +1,13 @@
-//! A shard's read queries: pages after cursors, newest envelopes and heads. Each read is synchronous, so it sees one
-//! snapshot. Start at `whole_page`. An archived envelope counts with its true size, but comes with an empty body.
+//! A shard's read queries: pages after cursors, newest envelopes and heads. Each read is synchronous, so it
+//! sees a single snapshot. An archived envelope counts towards limits with its real size, but is returned
+//! with an empty body. Start at `whole_page`.
 //!
-//! A page joins a JSON list of topics to the tables. It needs no ORDER BY: order matters only within a topic, and the
-//! index provides that. Its size is queried first, so that the object never loads more bodies than it may send.
+//! A page query joins a JSON list of topics to the tables. It needs no ORDER BY, because order matters only
+//! within a topic and the index provides that. The page's size is queried first, so that the object never
+//! loads more bodies than it may send.
 //!
-//! A parameter in a LIMIT or a comparison is written `+?`. With a bare `?`, the runtime's SQLite plans for the value, and
-//! so compiles the statement again on every call.
+//! A parameter in a LIMIT or a comparison is written `+?`. With a bare `?`, the runtime's SQLite plans the
+//! query for the bound value, and therefore recompiles the statement on every call.
 
 use bytes::Bytes;
 use conclave_proto::{
@@ -17,10 +19,12 @@ use conclave_sql::{INTEGER_MAX, Row, Sql, SqlError, Value};
 use super::{joined, rows};
 use crate::{meta, oversize::Oversize};
 
-/// Topics per JSON parameter. About 800 KiB with 33-byte topics and cursors, well under the 2 MB value limit.
+/// Maximum topics per JSON parameter. With 33-byte topics and their cursors this is about 800 KiB, well under
+/// the 2 MB value limit.
 const TOPICS_PER_STATEMENT: usize = 8_192;
 
-/// The fewest topics that a page tries first.
+/// Minimum number of topics in the first chunk queried for a page. The remaining topics are only queried if
+/// that chunk does not fill the page.
 const FIRST_TOPICS_MIN: usize = 16;
 
 /// The FROM clause for the envelopes after the cursors in a list of `[topic, cursor]`.
@@ -62,8 +66,8 @@ macro_rules! sizes {
     };
 }
 
-/// Selects the number of eligible envelopes (up to `?2`), how many of them fit in `?3` bytes, and the total body size
-/// of those that fit.
+/// Selects the number of eligible envelopes (up to `?2`), how many of them fit in `?3` bytes, and the total
+/// body size of those that fit.
 pub(super) const PAGE_SIZE: &str = concat!(
     "SELECT count(*), count(*) FILTER (WHERE running <= ?3), \
      coalesce(max(running) FILTER (WHERE running <= ?3), 0) \
@@ -72,10 +76,10 @@ pub(super) const PAGE_SIZE: &str = concat!(
     ")"
 );
 
-/// Like [`PAGE_SIZE`], if all envelopes fit.
+/// A faster version of [`PAGE_SIZE`] that returns the same columns, assuming that all envelopes fit.
 pub(super) const PAGE_TOTAL: &str = concat!("SELECT count(*), count(*), coalesce(sum(size), 0)", sizes!());
 
-/// The newest envelope of each topic of a list.
+/// The FROM clause for the newest envelope of each topic in a list.
 macro_rules! newest {
     () => {
         " FROM json_each(?1) AS asked \
@@ -107,7 +111,7 @@ pub(super) const HEADS: &str = "SELECT asked.key, \
      (SELECT max(seq) FROM envelope WHERE envelope.topic_id = topic.id) \
      FROM json_each(?1) AS asked CROSS JOIN topic ON topic.topic = unhex(asked.value)";
 
-/// Selects the preceding sequence id on a topic.
+/// Selects the sequence id that precedes a given one on a topic.
 pub(super) const PREVIOUS: &str = "SELECT max(seq) FROM envelope WHERE topic_id = +? AND seq < +?";
 
 /// The limits of a page.
@@ -123,13 +127,13 @@ pub(super) struct PageBounds {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Page {
     pub(super) envelopes: Vec<StoredEnvelope>,
-    /// Whether more were eligible than the limit allowed.
+    /// Whether more envelopes were available than the envelope limit allowed.
     pub(super) has_more: bool,
     /// Whether the page reached the byte limit before the envelope limit.
     pub(super) cut_by_bytes: bool,
 }
 
-/// A page that is measured, and not loaded yet.
+/// A page whose size is known but whose envelopes have not been loaded yet.
 #[derive(Default)]
 struct MeasuredPage<'a> {
     parts: Vec<Part<'a>>,
@@ -137,18 +141,19 @@ struct MeasuredPage<'a> {
     cut_by_bytes: bool,
 }
 
-/// The envelopes that one statement loads.
+/// The portion of a page that one SQL statement loads.
 struct Part<'a> {
     positions: &'a [TopicPosition],
     /// `positions` as JSON.
     list: Value,
     count: u64,
-    /// The size of the bodies. It may include the one envelope after the page, which showed that there are more.
+    /// The total size of the bodies. It may include the one extra envelope that was measured to detect
+    /// whether there are more after the page.
     bytes: u64,
 }
 
-/// Reads the envelopes after each cursor, oldest first and topic by topic, up to the limit of `bounds`. Loads nothing if
-/// their bodies exceed its bytes.
+/// Reads up to `bounds.limit` envelopes after the given cursors, topic by topic and oldest first. If their
+/// bodies exceed `bounds.max_bytes`, returns `Oversize` without loading any.
 pub(super) fn whole_page(
     sql: &impl Sql,
     positions: &[TopicPosition],
@@ -159,7 +164,7 @@ pub(super) fn whole_page(
         ..bounds
     };
     let mut page = MeasuredPage::measure(sql, positions, any_size)?;
-    // The envelope after the page must not cause a refusal.
+    // Measure again without the extra envelope after the page, which must not cause the page to be rejected.
     if page.bytes() > bounds.max_bytes
         && page.has_more
         && let Some(last) = page.parts.last_mut()
@@ -173,7 +178,8 @@ pub(super) fn whole_page(
     }
 }
 
-/// Like [`whole_page`], but the page ends before the first envelope that exceeds the bytes.
+/// Like [`whole_page`], but ends the page before the first envelope that would exceed `bounds.max_bytes`,
+/// instead of rejecting it.
 pub(super) fn page(
     sql: &impl Sql,
     positions: &[TopicPosition],
@@ -186,7 +192,8 @@ impl<'a> MeasuredPage<'a> {
     fn measure(sql: &impl Sql, positions: &'a [TopicPosition], bounds: PageBounds) -> Result<Self, SqlError> {
         let mut page = Self::default();
         let mut room = u64::from(bounds.limit);
-        // The first topics often fill a short page. The others then need not be encoded and parsed.
+        // The first few topics often fill a short page, so query them separately to avoid encoding and
+        // parsing the rest.
         let first_count = (bounds.limit as usize)
             .saturating_add(1)
             .clamp(FIRST_TOPICS_MIN, TOPICS_PER_STATEMENT);
@@ -239,7 +246,8 @@ impl<'a> MeasuredPage<'a> {
     }
 }
 
-/// Returns the row of [`PAGE_SIZE`]. Its running sum is slow, and only a page that exceeds `max_bytes` needs it.
+/// Measures up to `count_max` envelopes after the cursors in `list`, and returns a row with the columns of
+/// [`PAGE_SIZE`]. That query's running sum is slow, so it is only used if the total size exceeds `max_bytes`.
 fn measure(sql: &impl Sql, list: &Value, count_max: u64, max_bytes: u64) -> Result<Row, SqlError> {
     let max_bytes = max_bytes.min(INTEGER_MAX as u64);
     let parameters = [
@@ -260,7 +268,7 @@ fn measure(sql: &impl Sql, list: &Value, count_max: u64, max_bytes: u64) -> Resu
     }
 }
 
-/// Converts rows that have the columns of [`PAGE`].
+/// Converts rows with the columns of [`PAGE`] to envelopes.
 pub(super) fn to_envelopes(rows: Vec<Row>, chunk: &[TopicPosition]) -> Result<Vec<StoredEnvelope>, SqlError> {
     // Free each row after converting it, because a page can be as large as the transport limit.
     rows.into_iter()
@@ -268,7 +276,8 @@ pub(super) fn to_envelopes(rows: Vec<Row>, chunk: &[TopicPosition]) -> Result<Ve
         .collect()
 }
 
-/// The newest envelope of each topic that has one. Loads nothing if their bodies exceed `max_bytes`.
+/// Returns the newest envelope of each topic that has one. If bodies are requested and exceed `max_bytes`,
+/// returns `Oversize` without loading any.
 pub(super) fn newest(
     sql: &impl Sql,
     topics: &[Bytes],
@@ -310,7 +319,7 @@ pub(super) fn newest(
     Ok(Ok(results))
 }
 
-/// The head of each topic, in the order given; 0 for one without envelopes.
+/// Returns the highest sequence id of each topic, in the order given, or 0 for a topic with no envelopes.
 pub(super) fn heads(sql: &impl Sql, topics: &[Bytes]) -> Result<Vec<u64>, SqlError> {
     let mut heads = vec![0; topics.len()];
     for (chunk, heads) in topics
@@ -325,7 +334,7 @@ pub(super) fn heads(sql: &impl Sql, topics: &[Bytes]) -> Result<Vec<u64>, SqlErr
     Ok(heads)
 }
 
-/// The sequence id before `sequence_id` on its topic; 0 for the first.
+/// Returns the sequence id that precedes `sequence_id` on its topic, or 0 if there is none.
 pub(super) fn previous(sql: &impl Sql, topic_id: i64, sequence_id: u64) -> Result<u64, SqlError> {
     let rows = sql.query(
         PREVIOUS,
@@ -337,7 +346,8 @@ pub(super) fn previous(sql: &impl Sql, topic_id: i64, sequence_id: u64) -> Resul
 
 const HASH_BYTES: usize = 32;
 
-/// Columns from 1: sequence id, server_ns, expiry_ns, is_commit_or_proposal, hash.
+/// Builds an envelope's metadata from columns 1 to 5 of `row`: the sequence id, `server_ns`, `expiry_ns`,
+/// `is_commit_or_proposal` and the hash.
 fn to_meta(row: &Row, topic: &Bytes) -> Result<wire::EnvelopeMeta, SqlError> {
     let hash = Bytes::copy_from_slice(&row.array::<HASH_BYTES>(5)?);
     let receipt = rows::to_receipt(row, 1)?;
@@ -367,7 +377,8 @@ pub(super) fn unasked() -> SqlError {
     }
 }
 
-/// Encodes `[["hex", cursor], …]`. Cursors are capped at the highest possible sequence id (API-286).
+/// Encodes `positions` as the JSON array `[["hex", cursor], …]`. Cursors are capped at the highest possible
+/// sequence id (API-286).
 pub(super) fn positions_to_json(positions: &[TopicPosition]) -> String {
     json_list(positions, |json, position| {
         json.push('[');
@@ -378,12 +389,12 @@ pub(super) fn positions_to_json(positions: &[TopicPosition]) -> String {
     })
 }
 
-/// `["hex", …]`.
+/// Encodes `topics` as a JSON array of hex strings.
 pub(super) fn topics_to_json(topics: &[Bytes]) -> String {
     json_list(topics, |json, topic| push_hex(json, topic))
 }
 
-/// A JSON array with one element for each item, written by `push`.
+/// Builds a JSON array with one element per item, using `push` to write each element.
 pub(super) fn json_list<T>(items: &[T], push: impl Fn(&mut String, &T)) -> String {
     let mut json = String::with_capacity(2 + items.len() * 90);
     json.push('[');

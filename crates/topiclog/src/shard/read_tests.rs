@@ -302,7 +302,7 @@ fn a_page_is_the_same_joined_and_row_by_row() {
 fn runs_read_together_equal_pages_read_topic_by_topic() {
     let database = database();
     fill(&database, 40, 4_000);
-    // Topics 0 and 41 do not exist. Each other one has 100 envelopes of one byte.
+    // Topics 0 and 41 do not exist. Every other topic has 100 one-byte envelopes.
     for (after, max_envelopes, max_topic_bytes, max_bytes, reached) in [
         (0, 3, 999, 9_999, 42),
         (0, 128, 999, 9_999, 21),

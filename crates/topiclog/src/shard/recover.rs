@@ -1,7 +1,9 @@
-//! Recovers unfinished cross-shard publishes and hand-overs for push after a restart or failure. Start at `Shard::recover`.
+//! Recovers unfinished cross-shard publishes and pending push hand-overs to the Dispatcher after a restart or
+//! failure. Start at `Shard::recover`.
 //!
-//! The alarm is set together with the write that needs it, so both become durable together. The handler sets the alarm
-//! again before it tries anything, so a failure cannot lose it. This repeats until no work is left.
+//! The alarm is set together with the write that needs it, so both become durable together. The handler
+//! re-arms the alarm before it attempts any work, so a failure cannot lose the alarm. This repeats until no
+//! work is left.
 
 use std::{cell::Cell, collections::BTreeMap, rc::Rc};
 
@@ -16,7 +18,7 @@ use super::{
 };
 use crate::platform::ObjectPlatform;
 
-/// How long after a failure the alarm tries again, in milliseconds.
+/// The delay before the alarm retries unfinished work, in milliseconds.
 pub(super) const RECOVERY_DELAY_MS: u64 = 5_000;
 
 pub(super) const NS_PER_MS: u64 = 1_000_000;
@@ -76,8 +78,8 @@ impl<P: ObjectPlatform> Shard<P> {
         self.platform.spawn(async move { shard.recover().await });
     }
 
-    /// Guards unfinished work against clock jumps. Moves the alarm earlier if the clock went back. Starts recovery
-    /// directly if the alarm is overdue, which a forward jump can cause.
+    /// Guards unfinished work against clock jumps. Moves the alarm earlier if the clock went back. Starts
+    /// recovery directly if the alarm is overdue, which a forward jump can cause.
     pub(super) fn keep_armed(self: &Rc<Self>) {
         if self.is_finished() {
             return;
@@ -104,7 +106,8 @@ impl<P: ObjectPlatform> Shard<P> {
         if self.flush_finished().is_err() || !self.is_finished() {
             self.arm();
         }
-        // Only a cross-shard publish stores envelopes while no caller waits. Any other crash has closed the streams.
+        // Only a cross-shard publish stores envelopes with no caller waiting, so streams need to re-register
+        // only if there may be several shards. Any other crash has already closed the streams.
         if self
             .deployment_record
             .known()

@@ -1,14 +1,16 @@
-//! Deletes expired envelopes from the alarm, a limited number of rows at a time (OPS-001, OPS-002). Start at
-//! `sweep_expired`.
+//! Deletes expired envelopes from the alarm handler, a limited number of rows at a time (OPS-001, OPS-002).
+//! Start at `sweep_expired`.
 //!
-//! An expired envelope stays readable until it is deleted. The newest envelope of a topic stays if it is small, so that
-//! the topic keeps its head. Publishing a deleted envelope again stores it as new. Exempt envelopes stay too, and so does
-//! each conversation's latest post (see [`Epoch`]), unless the operator has set a limit for idle groups.
+//! An expired envelope stays readable until it is deleted, and publishing a deleted envelope again stores it
+//! as new. The newest envelope of a topic is kept if it is small, so that the topic keeps its head. Envelopes
+//! that are exempt from retention are also kept, and each conversation's latest post is *spared* (see
+//! [`Epoch`]), unless the operator has set a time limit for idle groups.
 //!
-//! There is no expiry index, which would cost one more row write per envelope. Instead, a pass scans the table in id
-//! order and computes when the next pass is due. It runs about once a day if envelopes expire daily, and never if none
-//! can expire. A spared envelope that has expired schedules no pass. Once a higher epoch releases it, the next pass
-//! deletes it, and the envelope with the higher epoch guarantees that pass through its own expiry.
+//! There is no expiry index, because it would cost one more row write per envelope. Instead, a *pass* scans
+//! the table in id order and computes when the next pass is due. A pass runs about once a day if envelopes
+//! expire daily, and never if none can expire. An expired but spared envelope does not schedule a pass. Once
+//! an envelope with a higher epoch supersedes it, the next pass deletes it, and the newer envelope's own
+//! expiry guarantees that there is such a pass.
 
 use std::{
     cell::{Cell, RefCell},
@@ -29,36 +31,39 @@ use crate::{Epoch, archive::catalog::only_row, platform::ObjectPlatform};
 pub(super) const TABLE: &str =
     "CREATE TABLE retention (id INTEGER PRIMARY KEY CHECK (id = 1), due_ms INTEGER NOT NULL)";
 
-/// The most expired envelopes that one step of a pass examines.
+/// The maximum number of expired envelopes that one step of a retention pass examines.
 pub const SWEEP_ROWS: u32 = 500;
-/// The most rows that one step searches for expired envelopes. A shard with an archive can have 60 million rows.
+/// The maximum number of rows that one step of a retention pass searches for expired envelopes. A shard with
+/// an archive can have 60 million rows.
 pub const SKIP_ROWS: u32 = 10_000;
-/// Pause between the steps of a pass, in milliseconds.
+/// The pause between the steps of a retention pass, in milliseconds.
 pub const SWEEP_PAUSE_MS: u64 = 1_000;
-/// How long an envelope is kept after its expiry, in milliseconds. Lets a pass collect a day's envelopes, and prevents
-/// early deletion if the clock is wrong by less than this.
+/// How long an envelope is kept after its expiry, in milliseconds. Lets a pass collect a day's envelopes, and
+/// prevents early deletion if the clock is wrong by less than this.
 pub const EXPIRY_SLACK_MS: u64 = 24 * 60 * 60 * 1_000;
-/// The shortest time between two passes, in milliseconds. Under steady traffic some envelope is always about to expire,
-/// so without this limit the shard would scan its table all the time.
+/// The minimum interval between retention passes, in milliseconds. Under steady traffic some envelope is
+/// always about to expire, so without this limit the shard would scan its table continuously.
 pub const PASS_INTERVAL_MS: u64 = 24 * 60 * 60 * 1_000;
 
-/// The largest expired envelope that stays because it is the newest of its topic, in bytes. Without this limit, a
-/// caller could store anything for ever by giving each envelope its own topic.
+/// The maximum size of an expired envelope that is kept because it is the newest of its topic, in bytes.
+/// Without this limit, a caller could store any amount of data permanently by giving each envelope its own
+/// topic.
 pub const KEPT_HEAD_BYTES: u32 = 2_048;
 
 const DELETE_LARGE: &str = "DELETE FROM envelope WHERE seq = ?";
 
 const LAST_PUBLISH: &str = "SELECT server_ns FROM envelope WHERE topic_id = ? ORDER BY seq DESC LIMIT 1";
 
-/// The SQL condition for a [`Candidate`]: it expired before `?1`, or it is a commit and `?2` says that idle groups end.
+/// The SQL condition for a [`Candidate`]: the envelope expired before `?1`, or it is a commit or proposal and
+/// `?2` indicates that idle groups are deleted.
 macro_rules! is_candidate {
     () => {
         "(expiry_ns < ?1 AND expiry_ns != zeroblob(8) OR ?2 AND is_commit_or_proposal)"
     };
 }
 
-/// Summarises the next `?4` envelopes after `?3`: their number, the last id, the earliest expiry that is still to come
-/// (0 if there is none), and the id of the first candidate.
+/// Summarises the next `?4` envelopes after sequence id `?3`: their count, the last id, the earliest expiry
+/// at or after the cutoff `?1` (0 if there is none), and the id of the first deletion candidate.
 const WINDOW: &str = concat!(
     "SELECT count(*), coalesce(max(seq), ?3), \
      coalesce(min(CASE WHEN expiry_ns >= ?1 THEN expiry_ns END), zeroblob(8)), min(CASE WHEN ",
@@ -67,7 +72,7 @@ const WINDOW: &str = concat!(
      SELECT seq, expiry_ns, is_commit_or_proposal FROM envelope WHERE seq > ?3 ORDER BY seq LIMIT ?4)"
 );
 
-/// Selects the first `?5` candidates with ids from `?3` to `?4`.
+/// Selects the first `?5` deletion candidates with sequence ids from `?3` to `?4`.
 const CANDIDATES: &str = concat!(
     "SELECT seq, topic_id, server_ns, is_commit_or_proposal, epoch, coalesce(archived_bytes, length(body)) \
      FROM envelope WHERE seq BETWEEN ?3 AND ?4 AND ",
@@ -79,13 +84,14 @@ const CANDIDATES: &str = concat!(
 const DELETE: &str =
     "DELETE FROM envelope WHERE seq = ?1 AND seq < (SELECT max(seq) FROM envelope WHERE topic_id = ?2)";
 
-/// The schedule and progress of deletion.
+/// The schedule and progress of the passes that delete expired envelopes.
 #[derive(Debug, Default)]
 pub(super) struct Retention {
     /// The stored start time of the next pass, in milliseconds since the Unix epoch.
     due_ms: Cell<Option<u64>>,
     pass: Cell<Pass>,
-    /// What the running pass has learned about the epochs of topics.
+    /// The running pass's search for each topic's highest epoch, which determines the expired envelopes to
+    /// keep.
     sparing: RefCell<Sparing>,
 }
 
@@ -103,7 +109,8 @@ impl Pass {
     }
 }
 
-/// An envelope that may be due for deletion: either it has expired, or it is a commit whose group may be idle.
+/// An envelope that may be due for deletion: either it has expired, or it is a commit whose group may be
+/// idle.
 struct Candidate {
     sequence_id: u64,
     topic_id: i64,
@@ -126,30 +133,33 @@ impl Candidate {
     }
 }
 
-/// The stretch of the table that one step covers.
+/// The range of the envelope table that one step of a retention pass covers.
 struct Window {
-    /// The candidates in the stretch, in id order.
+    /// The deletion candidates in the window, in id order.
     candidates: Vec<Candidate>,
-    /// The sequence id at which the stretch ends.
+    /// The last sequence id that the window covers.
     last: u64,
-    /// Whether the table ends there too.
+    /// Whether the window reaches the end of the table.
     is_final: bool,
-    /// The earliest expiry that is not due yet among the rows searched, in nanoseconds since the Unix epoch.
+    /// The earliest expiry among the searched rows that are not yet due for deletion, in nanoseconds since
+    /// the Unix epoch.
     earliest_ns: Option<u64>,
 }
 
-/// One step of a pass.
+/// One step of a retention pass, which processes a bounded range of the envelope table.
 struct Step<'a, S> {
     sql: &'a S,
-    /// Times before this one have passed by more than [`EXPIRY_SLACK_MS`]. In nanoseconds since the Unix epoch.
+    /// The deletion cutoff: the current time minus [`EXPIRY_SLACK_MS`], in nanoseconds since the Unix epoch.
     cutoff_ns: u64,
-    /// How long after its last publish a group counts as idle, in nanoseconds. `None` if groups never do.
+    /// How long after its last publish a group counts as idle, in nanoseconds, or `None` if the operator has
+    /// set no limit.
     idle_ns: Option<u64>,
 }
 
 impl<S: Sql> Step<'_, S> {
-    /// Finds the next candidates after the sequence id `after`. SQLite filters out all other rows, which is far cheaper
-    /// than returning them, so spared envelopes that are scattered over the table do not slow the pass down.
+    /// Finds the next deletion candidates after the sequence id `after`. SQLite filters out all other rows,
+    /// which is far cheaper than returning them, so spared envelopes scattered across the table do not slow
+    /// the pass down.
     fn window(&self, after: u64) -> Result<Window, SqlError> {
         let cutoff = Value::from(&self.cutoff_ns.to_be_bytes()[..]);
         let ends_idle_groups = Value::from(self.idle_ns.is_some());
@@ -185,8 +195,8 @@ impl<S: Sql> Step<'_, S> {
         Ok(window)
     }
 
-    /// Deletes the candidates that nothing keeps. If `sparing` runs out of budget, stops early and returns the sequence id
-    /// of the first candidate that is left for the next step.
+    /// Deletes the candidates that no retention rule protects. If `sparing` exhausts its scan budget, stops
+    /// early and returns the sequence id of the first candidate left for the next step.
     fn delete_due(&self, candidates: &[Candidate], sparing: &mut Sparing) -> Result<Option<u64>, SqlError> {
         sparing.refill_budget();
         for candidate in candidates {
@@ -202,7 +212,7 @@ impl<S: Sql> Step<'_, S> {
         Ok(None)
     }
 
-    /// Returns whether the operator's limit for idle groups has passed since the last publish to a topic.
+    /// Returns whether a topic's last publish is older than the operator's time limit for idle groups.
     fn is_idle(&self, topic_id: i64) -> Result<bool, SqlError> {
         let Some(idle_ns) = self.idle_ns else {
             return Ok(false);
@@ -211,13 +221,14 @@ impl<S: Sql> Step<'_, S> {
         Ok(rows::nanos(&newest, 0)?.saturating_add(idle_ns) < self.cutoff_ns)
     }
 
-    /// Deletes an envelope, unless it has to stay as the head of its topic.
+    /// Deletes an envelope, unless it must be kept as the head of its topic.
     fn delete(&self, candidate: &Candidate) -> Result<(), SqlError> {
         let key = [
             Value::integer(candidate.sequence_id)?,
             Value::integer(candidate.topic_id)?,
         ];
-        // A group's newest envelope is the only record of its last publish, so it stays until the group is idle.
+        // A group's newest envelope is the only record of its last publish, so it stays until the group is
+        // idle.
         let idle_at_ns = candidate.server_ns.saturating_add(self.idle_ns.unwrap_or(0));
         if candidate.body_bytes > u64::from(KEPT_HEAD_BYTES) && idle_at_ns < self.cutoff_ns {
             self.sql.execute(DELETE_LARGE, &key[..1])
@@ -260,19 +271,19 @@ impl Retention {
             return Ok(false);
         };
         let due = due_after(earliest);
-        // This also covers a running pass: it is already due, and will reach the new rows.
+        // This also covers a running pass, whose due time is in the past and which will reach the new rows.
         if self.due_ms.get().is_some_and(|known| known <= due) {
             return Ok(false);
         }
         self.set_due(sql, Some(due)).map(|()| true)
     }
 
-    /// Runs one step of a pass. Returns when the next step is due, in milliseconds since the Unix epoch. Commits and spared
-    /// envelopes are kept until `idle_ns` after the last publish to their group.
+    /// Runs one step of a pass. Returns when the next step is due, in milliseconds since the Unix epoch.
+    /// Commits and spared envelopes are kept until `idle_ns` after the last publish to their group.
     fn sweep(&self, sql: &impl Sql, now_ns: u64, idle_ns: Option<u64>) -> Result<Option<u64>, SqlError> {
         let step = Step {
             sql,
-            // At least 1, because an expiry of 0 means "never" and must not count as still to come.
+            // At least 1, because an expiry of 0 means "never" and must not count as a future expiry.
             cutoff_ns: now_ns.saturating_sub(EXPIRY_SLACK_MS * NS_PER_MS).max(1),
             idle_ns,
         };
@@ -310,14 +321,15 @@ fn due_after(expiry_ns: u64) -> u64 {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Schedules a pass for the earliest expiry in `fresh`. Ignores errors: a later envelope schedules it instead.
+    /// Schedules a retention pass for the earliest expiry in `fresh`. Errors are ignored, because a later
+    /// envelope will schedule the pass instead.
     pub(super) fn note_expiries(&self, fresh: &[Fresh]) {
         if let Ok(true) = self.retention.note(self.platform.sql(), fresh) {
             self.arm_retention();
         }
     }
 
-    /// Runs one step of a pass if it is due, and sets the alarm for the next.
+    /// Runs one step of a retention pass if one is due, and sets the alarm for the next step.
     pub(super) fn sweep_expired(self: &Rc<Self>) {
         let now_ns = self.platform.now_ns();
         let is_due = self
@@ -348,10 +360,11 @@ impl<P: ObjectPlatform> Shard<P> {
         if !self.may_clean_up() {
             return;
         }
-        // No row stores when its group becomes idle, so a pass runs every day while idle groups can end.
+        // The time at which a group becomes idle is not stored, so a pass must run daily while an idle limit
+        // is set.
         let tomorrow_ms = self.platform.now_ns() / NS_PER_MS + PASS_INTERVAL_MS;
         if self.idle_group_ns().is_some() && self.retention.due_ms().is_none_or(|due| due > tomorrow_ms) {
-            // After an error, the next restart or alarm tries again.
+            // On failure, the next restart or alarm retries.
             let _ = self.retention.set_due(self.platform.sql(), Some(tomorrow_ms));
         }
         if let Some(due) = self.retention.due_ms() {

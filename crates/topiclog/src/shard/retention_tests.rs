@@ -1,4 +1,5 @@
-//! Tests that sparing keeps the work of a pass bounded, however a sender arranges the epochs.
+//! Tests that the work of a retention pass stays bounded, however a sender arranges the epochs that determine
+//! which envelopes are spared.
 
 use conclave_sql::native::Database;
 
@@ -9,11 +10,12 @@ use crate::{
 };
 
 const NOW_NS: u64 = 10 * EXPIRY_SLACK_MS * NS_PER_MS;
-/// SQL expressions for an expiry that has long passed at [`NOW_NS`], and for one that has not.
+/// SQL expressions for an expiry long before [`NOW_NS`], and for one after it.
 const EXPIRED: &str = "x'0000000000000001'";
 const UNEXPIRED: &str = "x'1000000000000000'";
 
-/// Creates a shard with `count` envelopes. The other arguments are SQL expressions of the sequence id `i`.
+/// Creates a shard database with `count` envelopes. The other arguments are SQL expressions in terms of the
+/// sequence id `i`.
 fn shard_with(count: u64, topic_id: &str, epoch: &str, expiry: &str) -> Database {
     let database = Database::in_memory().expect("a database");
     storage::migrate(&database, &schema::SCHEMA).expect("the schema");
@@ -31,7 +33,7 @@ fn count(database: &Database) -> u64 {
     only_row(rows.expect("a count")).unsigned(0).expect("a number")
 }
 
-/// Runs a whole pass, and returns the number of SQLite instructions of each step.
+/// Runs a complete retention pass, and returns the number of SQLite instructions that each step executed.
 fn run_pass(database: &Database) -> Vec<u64> {
     let retention = Retention::default();
     let next_step_ms = NOW_NS / NS_PER_MS + SWEEP_PAUSE_MS;
@@ -54,7 +56,8 @@ fn a_pass_scans_a_long_topic_once_and_within_the_budget_of_each_step() {
     let baseline = run_pass(&shard_with(total, "i % 2", "0", EXPIRED));
     let highest_last = format!("1 + (i > {total} - 2)");
     let descending = format!("1 + {total} - i");
-    // Two topics take turns. Each keeps its highest epoch and its newest envelope.
+    // The envelopes alternate between two topics. Each topic keeps its newest envelope and those with its
+    // highest epoch.
     for (epoch, left) in [("1", total), (&highest_last, 2), (&descending, 4), ("i", 2)] {
         let database = shard_with(total, "i % 2", epoch, EXPIRED);
         let steps = run_pass(&database);
@@ -82,7 +85,7 @@ fn a_step_defers_an_envelope_whose_topic_it_cannot_scan_to_the_end() {
 #[test]
 fn scattered_spared_envelopes_do_not_stop_a_pass_from_skipping_unexpired_rows() {
     let total = 2 * u64::from(SKIP_ROWS) - 1;
-    // Every hundredth envelope has expired, and belongs to a conversation with about ten of them.
+    // Every hundredth envelope has expired, and belongs to a conversation of about ten expired envelopes.
     let topic_id = "iif(i % 100 = 0, 1 + i / 1000, 0)";
     let expiry = format!("iif(i % 100 = 0, {EXPIRED}, {UNEXPIRED})");
     let database = shard_with(total, topic_id, "i % 100 = 0", &expiry);

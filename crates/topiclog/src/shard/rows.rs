@@ -6,7 +6,8 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 use super::read::{json_list, push_hex, unasked};
 use crate::Epoch;
 
-/// Finds a topic and, on it, an envelope by hash. `read` explains the `+`.
+/// Looks up a topic, and an envelope on that topic by hash. The `read` module explains the `+` before each
+/// parameter.
 pub(super) const FIND: &str = "SELECT topic.id, envelope.seq, envelope.server_ns, envelope.expiry_ns \
      FROM topic LEFT JOIN envelope ON envelope.topic_id = topic.id AND envelope.hash = +?2 \
      WHERE topic.topic = +?1";
@@ -18,7 +19,8 @@ pub(super) const FIND_EACH: &str = "SELECT asked.key, topic.id, envelope.seq, en
      LEFT JOIN envelope ON envelope.topic_id = topic.id \
        AND envelope.hash = unhex(json_extract(asked.value, '$[1]'))";
 
-/// Pairs per JSON parameter. About 600 KiB with 33-byte topics, well under the 2 MB value limit.
+/// The maximum number of `[topic, hash]` pairs per JSON parameter. That is about 600 KiB with 33-byte topics,
+/// well under the 2 MB value limit.
 const PAIRS_PER_STATEMENT: usize = 4_096;
 
 const INSERT_TOPIC: &str = "INSERT INTO topic (topic) VALUES (?) RETURNING id";
@@ -27,8 +29,8 @@ const INSERT: &str = "INSERT INTO envelope \
      (seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, epoch, body) \
      VALUES (?, ?, ?, ?, ?, ?, ?, ?)";
 
-/// Orders rows that go back into the middle of the table: in eight interleaved rounds. Ascending inserts there would leave its
-/// pages a third empty.
+/// Returns `rows` in eight interleaved rounds, for reinsertion into the middle of the table. Inserting them
+/// in ascending order would leave SQLite's pages a third empty.
 pub(super) fn in_packing_order(rows: &[Row]) -> impl Iterator<Item = &Row> {
     const ROUNDS: usize = 8;
     (0..ROUNDS).flat_map(|round| rows.iter().skip(round).step_by(ROUNDS))
@@ -72,7 +74,8 @@ pub(super) fn find_each(sql: &impl Sql, keys: &[(&[u8], &[u8])]) -> Result<Vec<F
     Ok(found)
 }
 
-/// Reads the columns from `first` on: topic, sequence id, and both times.
+/// Decodes a lookup result from the columns starting at `first`: topic id, sequence id, server time and
+/// expiry.
 fn to_found(row: &Row, first: usize) -> Result<Found, SqlError> {
     Ok(match row.optional_unsigned(first + 1)? {
         None => Found::New {
@@ -82,7 +85,7 @@ fn to_found(row: &Row, first: usize) -> Result<Found, SqlError> {
     })
 }
 
-/// Reads the columns from `first` on: sequence id, server time, expiry.
+/// Decodes a receipt from the columns starting at `first`: sequence id, server time and expiry.
 pub(super) fn to_receipt(row: &Row, first: usize) -> Result<Receipt, SqlError> {
     Ok(Receipt {
         sequence_id: row.unsigned(first)?,

@@ -1,7 +1,7 @@
 //! Reads history for a stream: the next envelopes (a *run*) of each of many topics, in two statements.
 //!
-//! The first statement lists ids and lengths without loading a body. [`choose`] applies the request's limits to that
-//! list. The second statement loads the chosen envelopes.
+//! The first statement lists ids and lengths without loading a body. [`choose`] applies the request's limits
+//! to that list. The second statement loads the chosen envelopes.
 
 use conclave_proto::conclave::internal::v1::{
     StoredEnvelope, TopicPosition, from_shard::Run, to_shard::Read,
@@ -10,10 +10,11 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::{joined, read};
 
-/// Maximum rows that one read lists. Limits how long the read blocks other calls.
+/// The maximum number of rows that one history read lists, which bounds how long the read blocks other calls.
 const ROWS_MAX: u32 = 2_048;
 
-/// Lists the envelopes above each `[topic, cursor]` as one value: at most `?2` of a topic and `?3` in all.
+/// Lists the ids and sizes of the envelopes after each `[topic, cursor]` pair as one concatenated value: at
+/// most `?2` per topic and `?3` in total.
 pub(super) const CANDIDATES: &str = "SELECT \
      CAST(coalesce(group_concat(printf('%08x%016x%08x', topic_index, seq, size), ''), '') AS BLOB) \
      FROM (SELECT asked.key AS topic_index, envelope.seq, coalesce(envelope.archived_bytes, length(envelope.body)) AS size \
@@ -31,28 +32,29 @@ macro_rules! chosen {
     };
 }
 
-/// Loads the envelopes of a list of `[topic index, sequence id]`.
+/// Loads the envelopes identified by a list of `[topic index, sequence id]` pairs.
 pub(super) const CHOSEN: &str = chosen!();
 
-/// Like `CHOSEN`, as one concatenated value.
+/// Like `CHOSEN`, but returns all rows as one concatenated value.
 pub(super) const CHOSEN_JOINED: &str = concat!("SELECT ", joined::joined_rows!(), " FROM (", chosen!(), ")");
 
 /// An envelope that a read may return.
 #[derive(Clone, Copy, Debug)]
 struct Candidate {
-    /// The index of its topic in the request.
+    /// The index of the envelope's topic in the request.
     topic_index: u64,
     sequence_id: u64,
     body_bytes: u64,
 }
 
-/// A run before its envelopes are loaded.
+/// The envelopes selected for one topic's run, before their bodies are loaded.
 struct Choice<'a> {
     taken: &'a [Candidate],
     has_more: bool,
 }
 
-/// Reads one run per topic, in request order, until a limit is reached. Always reads the first topic.
+/// Reads the next envelopes (a run) of each topic, in request order, until a limit is reached. Always reads
+/// the first topic.
 pub(super) fn read(sql: &impl Sql, request: &Read) -> Result<Vec<Run>, SqlError> {
     // Well below `ROWS_MAX`, so that the first topic is always listed in full.
     let run_max = request.max_envelopes.clamp(1, ROWS_MAX / 2);
@@ -86,7 +88,7 @@ fn list(sql: &impl Sql, positions: &[TopicPosition], per_topic: u32) -> Result<V
 }
 
 fn choose<'a>(mut candidates: &'a [Candidate], request: &Read, run_max: usize) -> Vec<Choice<'a>> {
-    // A full list may end in the middle of a topic. That topic is left for the next read.
+    // A list that hit `ROWS_MAX` may end in the middle of a topic, so leave that topic for the next read.
     let listed_topics = candidates
         .get(ROWS_MAX as usize - 1)
         .map_or(request.positions.len() as u64, |last| last.topic_index);

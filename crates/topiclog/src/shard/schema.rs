@@ -1,15 +1,16 @@
 //! The tables of a shard.
 //!
-//! An envelope is one row and two index entries: (topic, sequence id), which also finds a topic's head in one seek, and
-//! (topic, hash), the idempotency key. Only the archive's columns follow the body, and they are NULL until the body
-//! has moved. So reading metadata skips the body's pages.
-//! Nanosecond timestamps are 8-byte big-endian blobs, because they exceed the SQL interface's integer range.
+//! An envelope is one row and two index entries: (topic, sequence id), which also finds a topic's head in one
+//! seek, and (topic, hash), the idempotency key. Only the archive columns follow the body, and they are NULL
+//! until the body is archived, so reading metadata skips the body's pages. Nanosecond timestamps are 8-byte
+//! big-endian blobs, because they exceed the SQL interface's integer range.
 
 use super::{associations, conditions, decide, ids, loan, prepared, push, retention, times, usage};
 use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Schema};
 
-/// `segment`, `archived_start` and `archived_bytes` are set together, and `body` is then empty. `epoch` is the
-/// envelope's [`Epoch`](crate::Epoch), which has its own column because the sweep cannot read an archived body.
+/// The envelope table. Archiving a body sets `segment`, `archived_start` and `archived_bytes` together, and
+/// empties `body`. `epoch` is the envelope's [`Epoch`](crate::Epoch), which has its own column because the
+/// retention sweep cannot read an archived body.
 const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
     seq INTEGER PRIMARY KEY,
     topic_id INTEGER NOT NULL,
@@ -24,7 +25,7 @@ const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
     archived_bytes INTEGER
 )";
 
-/// A new table also needs a destination in `split`.
+/// A shard's database schema. Any new table also needs an entry in `split::DESTINATIONS`.
 pub(crate) const SCHEMA: Schema = Schema {
     baseline: 7,
     tables: &[

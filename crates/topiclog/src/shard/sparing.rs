@@ -1,8 +1,8 @@
 //! Decides which expired envelopes the sweep spares, by finding the highest [`Epoch`] on their topics.
 //!
-//! An index on the epoch, or a column in the topic's row, would add a billed write to every publish. Instead, the sweep
-//! scans a topic's envelopes when it needs the answer. A sender can put any epoch on any envelope, so three things limit
-//! that work:
+//! An index on the epoch, or a column in the topic's row, would add a billed write to every publish. Instead,
+//! the sweep scans a topic's envelopes when it needs the answer. A sender can put any epoch on any envelope,
+//! so three things limit that work:
 //!
 //! - A scan pauses as soon as it finds a higher epoch, which in an active conversation is a few rows ahead.
 //! - A scan resumes where it paused, so a pass reads each topic once rather than once per envelope.
@@ -13,52 +13,57 @@ use lru::LruCache;
 
 use crate::{Epoch, archive::catalog::only_row};
 
-/// The rows that one statement scans.
+/// The number of rows that one statement scans.
 const CHUNK_ROWS: u32 = 32;
-/// The budget of one step, in rows. The last chunk may exceed it.
+/// The scan budget of one step of a retention pass, in rows. The last chunk may exceed it.
 pub(super) const STEP_ROWS: u64 = 5_000;
-/// The topics whose scans a pass remembers, in about 2 MB. An evicted topic is scanned again from its start.
+/// The maximum number of topic scans that a pass caches, which takes about 2 MB. An evicted topic is
+/// rescanned from the start.
 const TOPICS_MAX: usize = 32_768;
 
-/// Selects the number, the last id and the highest epoch of a topic's next `?3` envelopes after `?2`.
+/// Selects the count, the last id and the highest epoch of a topic's next `?3` envelopes after sequence id
+/// `?2`.
 const CHUNK: &str = "SELECT count(*), coalesce(max(seq), ?2), coalesce(max(epoch), 0) FROM (\
      SELECT seq, epoch FROM envelope WHERE topic_id = +?1 AND seq > +?2 ORDER BY seq LIMIT +?3)";
 
-/// Whether an expired envelope is spared.
+/// Whether an expired envelope is spared from deletion.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// Its epoch is the highest on its topic.
+    /// The envelope's epoch is the highest on its topic, so it is kept.
     Spared,
-    /// Its epoch is 0, or its topic has a higher one.
+    /// The envelope's epoch is 0, or its topic contains a higher epoch.
     NotSpared,
-    /// The step's budget ran out before the answer was known. The next step must ask again.
+    /// The step's scan budget ran out before the verdict was known. The next step must retry.
     Undecided,
 }
 
-/// The progress of the scan of one topic.
+/// The progress of the search for one topic's highest epoch.
 #[derive(Clone, Copy, Debug, Default)]
 struct Scan {
     /// The sequence id of the last envelope scanned.
     after: u64,
     /// The highest epoch so far.
     highest: Epoch,
-    /// Whether the scan has reached the topic's end. A higher epoch that is published later takes effect in the next pass.
+    /// Whether the scan has reached the topic's end. A higher epoch that is published later takes effect in
+    /// the next pass.
     is_complete: bool,
 }
 
-/// The topic scans of one pass.
+/// The state of one retention pass's search for each topic's highest epoch, whose envelopes are spared from
+/// deletion.
 #[derive(Debug)]
 pub(super) struct Sparing {
-    /// The scans by the topic's row id.
+    /// The scans, keyed by topic row id.
     scans: LruCache<i64, Scan>,
-    /// The rows that the current step may still scan.
+    /// The number of rows that the current step may still scan.
     budget_rows: u64,
 }
 
 impl Default for Sparing {
     fn default() -> Self {
         Self {
-            // `judge` enforces the limit, because a bounded cache would allocate its whole capacity in advance.
+            // `judge` enforces the limit, because a bounded cache would allocate its whole capacity in
+            // advance.
             scans: LruCache::unbounded(),
             budget_rows: 0,
         }
@@ -71,7 +76,8 @@ impl Sparing {
         self.budget_rows = STEP_ROWS;
     }
 
-    /// Decides whether an envelope with this epoch is spared, scanning only as much of its topic as that takes.
+    /// Decides whether an expired envelope with this epoch is spared from deletion, scanning only as much of
+    /// its topic as necessary.
     pub(super) fn judge(&mut self, sql: &impl Sql, topic_id: i64, epoch: Epoch) -> Result<Verdict, SqlError> {
         let mut scan = self.scans.get(&topic_id).copied().unwrap_or_default();
         // Scanning further can only raise the highest epoch, so a negative answer is final.

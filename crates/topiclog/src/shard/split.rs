@@ -9,22 +9,23 @@ use prost::Message as _;
 
 use crate::{reshard::Plan, routing::Routing};
 
-/// Where the rows of a table go.
+/// Where a table's rows go when a reshard splits a parent shard into child shards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Destination {
-    /// To the shard of the topic or key in this column, which leads an index.
+    /// Each row goes to the shard that owns the topic or key in the named column, which is the first column
+    /// of an index.
     ByKey(&'static str),
-    /// To the shard of the topic whose id is in the column `topic_id`.
+    /// Each row goes to the shard that owns the topic referenced by its `topic_id` column.
     ByTopicId,
-    /// To the shard of the topic that the column `event` names.
+    /// Each row goes to the shard that owns the topic of the push event in its `event` column.
     ByEvent,
-    /// Every child gets a copy.
+    /// Every child shard receives a copy of each row.
     AllChildren,
-    /// They are about the parent alone.
+    /// The rows concern only the parent shard and are not copied.
     Parent,
 }
 
-/// Every table of a shard.
+/// Every table of a shard, with the destination of its rows in a reshard.
 pub(super) const DESTINATIONS: [(&str, Destination); 20] = [
     ("envelope", Destination::ByTopicId),
     ("topic", Destination::ByKey("topic")),
@@ -41,19 +42,19 @@ pub(super) const DESTINATIONS: [(&str, Destination); 20] = [
     ("sequencer", Destination::Parent),
     ("incarnation", Destination::Parent),
     ("loan", Destination::Parent),
-    // A budget is for one shard, so a new shard begins with full ones.
+    // Storage budgets are per shard, so a new shard starts with full budgets.
     ("usage", Destination::Parent),
-    // After the drain, these can only be left from publishes that were aborted.
+    // Once in-flight publishes have drained, any rows in these tables are leftovers from aborted publishes.
     ("decision", Destination::Parent),
     ("prepared", Destination::Parent),
     ("prepared_association", Destination::Parent),
     ("prepared_claim", Destination::Parent),
 ];
 
-/// What a row takes on disk beyond its values, mostly for an envelope's two indexes, in bytes.
+/// A row's disk overhead beyond its values, in bytes. Most of it is an envelope's two index entries.
 const ROW_OVERHEAD_BYTES: u64 = 60;
 
-/// The names of the tables whose rows the children get.
+/// Returns the names of the tables whose rows are copied to child shards in a reshard.
 pub(crate) fn copied_tables() -> Vec<String> {
     let copied = DESTINATIONS
         .iter()
@@ -61,7 +62,8 @@ pub(crate) fn copied_tables() -> Vec<String> {
     copied.map(|(table, _)| (*table).to_owned()).collect()
 }
 
-/// Splits a page of `parent` into one page for each of its children. Each has the page's number and statements.
+/// Splits a backup page of the shard `parent` into one page per child shard. Each keeps the original's page
+/// number and its table and trigger statements.
 pub(crate) fn split(
     sql: &impl Sql,
     page: &BackupPage,
@@ -114,7 +116,7 @@ pub(crate) fn split(
     Ok(parts)
 }
 
-/// Estimates how much of the shard's size the rows of `page` take, in bytes.
+/// Estimates how many bytes the rows of `page` occupy in a shard's database.
 pub(crate) fn stored_bytes(page: &BackupPage) -> u64 {
     let rows = page
         .rows
@@ -123,7 +125,7 @@ pub(crate) fn stored_bytes(page: &BackupPage) -> u64 {
     page.encoded_len() as u64 + rows.sum::<usize>() as u64 * ROW_OVERHEAD_BYTES
 }
 
-/// The shard of each topic in `ids`, in the same order.
+/// Returns the shard that owns each topic in `ids` under `routing`, in the same order.
 pub(super) fn shards_of_topics(sql: &impl Sql, ids: &[i64], routing: &Routing) -> Result<Vec<u32>, SqlError> {
     let statement = "SELECT id, topic FROM topic WHERE id IN (SELECT value FROM json_each(?))";
     let mut shards = BTreeMap::new();

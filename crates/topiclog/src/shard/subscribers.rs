@@ -1,9 +1,10 @@
-//! Tracks the topics of each stream connected to a shard, and pushes new envelopes to them. Start at `announce`.
+//! Tracks the topics of each stream connected to a shard, and pushes new envelopes to those streams. Start at
+//! `announce`.
 //!
-//! Registrations are kept only in memory. After hibernation or a restart, a shard still has its streams, but only a filter
-//! of their topics. A publish then asks the matching streams to register again, and each session catches up from the
-//! heads it gets back. Recovery asks all streams, because the shard may have stored envelopes without pushing them
-//! (docs/decisions/0012-streams-on-the-wire.md).
+//! Registrations are kept only in memory. After hibernation or a restart, a shard still has its streams, but
+//! only a filter of each stream's topics. A publish then asks the matching streams to register again, and
+//! each session catches up to the heads in the response. Recovery asks all streams, because the shard may
+//! have stored envelopes without pushing them (docs/decisions/0012-streams-on-the-wire.md).
 
 use std::{
     cell::RefCell,
@@ -31,7 +32,8 @@ const PUSH_BYTES_MAX: usize = 1 << 20;
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
     interests: RefCell<Interests>,
-    /// Read from the sockets at first use.
+    /// The topic filters of streams whose registrations were lost. Loaded from the socket attachments on
+    /// first use.
     filter_index: RefCell<Option<FilterIndex>>,
 }
 
@@ -46,7 +48,7 @@ impl Subscribers {
         self.interests.borrow_mut().close(socket);
     }
 
-    /// Asks the unknown streams that may want one of `topics` to register again.
+    /// Asks each stream whose registration was lost to register again, if its filter matches one of `topics`.
     pub(super) fn reintroduce_matching<P: ObjectPlatform>(
         &self,
         platform: &P,
@@ -55,7 +57,7 @@ impl Subscribers {
         self.reintroduce(platform, |index| index.take_matching(topics));
     }
 
-    /// Asks every unknown stream to register again.
+    /// Asks every stream whose registration was lost to register again.
     pub(super) fn reintroduce_all<P: ObjectPlatform>(&self, platform: &P) {
         self.reintroduce(platform, FilterIndex::take_all);
     }
@@ -80,9 +82,9 @@ impl Subscribers {
         }
     }
 
-    /// Pushes new envelopes, which must be durable, to the streams that registered their topics.
+    /// Pushes new envelopes, which must already be durable, to the streams that registered their topics.
     ///
-    /// A read error only loses this push. The session detects the gap at the next one.
+    /// A read error loses only this push, and the session detects the gap at the next push.
     pub(super) fn announce<P: ObjectPlatform>(&self, platform: &P, fresh: &[Fresh]) {
         self.reintroduce_matching(platform, &mut fresh.iter().map(|new| &new.envelope.topic[..]));
         let interests = self.interests.borrow();
@@ -101,7 +103,7 @@ impl Subscribers {
                 indexes_by_socket.entry(socket).or_default().push(index);
             }
         }
-        // Streams that get the same envelopes get the same bytes, encoded once.
+        // Group the streams that receive the same envelopes, so that each push is encoded only once.
         let mut sockets_by_indexes: BTreeMap<Vec<usize>, Vec<SocketId>> = BTreeMap::new();
         for (socket, indexes) in indexes_by_socket {
             sockets_by_indexes.entry(indexes).or_default().push(socket);

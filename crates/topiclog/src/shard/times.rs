@@ -1,10 +1,12 @@
-//! A shard's memory of the times that it has stored, so that its next publish gets a later one.
+//! Tracks the latest timestamp that a shard has stored, so that its next publish is assigned a later one.
 //!
-//! The Sequencer hands out times together with ids, so the envelope with the highest id normally has the latest time. A
-//! restarted or restored shard reads it there, and a publish writes no extra row.
+//! The Sequencer assigns timestamps together with ids, so the envelope with the highest id normally has the
+//! latest timestamp. A restarted or restored shard reads the timestamp from that envelope, and a publish
+//! writes no extra row.
 //!
-//! A restarted Sequencer has forgotten its times, though. If the shards' clocks differ, a cross-shard publish from before
-//! that restart can have a lower id but a later time than one from after it. Only then is the latest time written down.
+//! However, the Sequencer forgets its timestamps when it restarts. If the shards' clocks differ, a
+//! cross-shard publish from before the restart can have a lower id but a later timestamp than a publish from
+//! after it. Only in that case is the latest timestamp persisted separately.
 
 use std::cell::Cell;
 
@@ -21,7 +23,7 @@ const NEWEST: &str = "SELECT seq, server_ns FROM envelope ORDER BY seq DESC LIMI
 const WRITE: &str =
     "INSERT INTO latest_time (id, server_ns) VALUES (1, ?1) ON CONFLICT (id) DO UPDATE SET server_ns = ?1";
 
-/// All times are in nanoseconds since the Unix epoch.
+/// Tracks the latest timestamp that a shard has stored. All times are in nanoseconds since the Unix epoch.
 #[derive(Debug)]
 pub(super) struct Times {
     timeline: Cell<Timeline>,
@@ -46,12 +48,12 @@ impl Times {
         })
     }
 
-    /// The earliest time that a new publish may have.
+    /// Returns the earliest timestamp that may be assigned to a new publish.
     pub(super) fn earliest_ns(&self, now_ns: u64) -> u64 {
         self.timeline.get().next_ns(now_ns)
     }
 
-    /// Records the times of new envelopes. Call it last in the transaction that stores them.
+    /// Records the timestamps of new envelopes. Must be called last in the transaction that stores them.
     pub(super) fn note(&self, sql: &impl Sql, fresh: &[Fresh], now_ns: u64) -> Result<(), SqlError> {
         let mut timeline = self.timeline.get();
         let mut newest = self.newest.get();

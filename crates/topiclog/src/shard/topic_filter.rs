@@ -1,13 +1,14 @@
-//! A summary of one stream's topics. It is stored in the socket's attachment, which outlives the shard's memory.
+//! A compact summary of one stream's topics, stored in the socket's attachment so that it survives
+//! hibernation.
 //!
-//! It is a set of hash prefixes. Like a Bloom filter, it has false positives, but never misses a topic of its stream.
+//! The summary is a set of hash prefixes. Like a Bloom filter, it has false positives but no false negatives.
 
 use super::interests::fingerprint;
 
-/// The most topics that a filter lists. Their prefixes fill an attachment.
+/// The maximum number of hash prefixes in a filter, which is as many as fit in a socket attachment.
 const PREFIXES_MAX: usize = 500;
 
-/// Four bytes of a topic's hash.
+/// The first four bytes of a topic's hash.
 pub(super) type HashPrefix = [u8; 4];
 
 pub(super) fn hash_prefix(topic: &[u8]) -> HashPrefix {
@@ -17,16 +18,17 @@ pub(super) fn hash_prefix(topic: &[u8]) -> HashPrefix {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum TopicFilter {
-    /// Matches the topics with these prefixes. A removed topic stays listed, because another may share its prefix.
+    /// Matches the topics with these hash prefixes. A removed topic stays listed, because another topic may
+    /// share its prefix.
     Only(Vec<HashPrefix>),
-    /// Matches every topic: the stream has too many, or has registered none yet.
+    /// Matches every topic. Used when the stream has too many topics to list, or has not registered yet.
     Any,
 }
 
 impl TopicFilter {
     pub(super) const NOTHING: Self = Self::Only(Vec::new());
 
-    /// Reads an attachment. One that is missing or malformed matches every topic.
+    /// Decodes a filter from a socket attachment. A missing or malformed attachment matches every topic.
     pub(super) fn decode(attachment: Option<&[u8]>) -> Self {
         match attachment.map(<[u8]>::as_chunks) {
             Some((prefixes, [])) => Self::Only(prefixes.to_vec()),
@@ -41,7 +43,7 @@ impl TopicFilter {
         }
     }
 
-    /// The filter that also matches `topics`.
+    /// Returns this filter, extended to also match `topics`.
     pub(super) fn with(self, topics: &[impl AsRef<[u8]>]) -> Self {
         match self {
             Self::Only(mut prefixes) if topics.len() <= PREFIXES_MAX => {

@@ -1,9 +1,11 @@
-//! Counts what each caller stores, and refuses new envelopes over a budget. Start at `Shard::check_budgets`.
+//! Meters what each caller stores, and rejects new envelopes once a budget is exhausted. Start at
+//! `Shard::check_budgets`.
 //!
-//! A budget is a token bucket that refills in a day. Writing every cost would add a row to each publish, and a count in
-//! memory would be lost when the shard hibernates. So the shard uses stochastic rounding, to whole steps: a hundredth of
-//! a step writes one step, once in a hundred times. The sum is right on average, and all of it is in the table
-//! (docs/decisions/0047-who-pays.md).
+//! A budget is a token bucket that refills in a day. Persisting every charge would add a row write to each
+//! publish, and an in-memory count would be lost when the shard hibernates. The shard therefore divides a
+//! budget into *steps* and rounds each charge stochastically: a charge of a hundredth of a step is written as
+//! one whole step, one time in a hundred. The total is correct on average, and is stored entirely in the
+//! table (docs/decisions/0047-who-pays.md).
 
 use std::{
     cell::{Cell, RefCell},
@@ -22,8 +24,9 @@ use crate::{
     platform::ObjectPlatform,
 };
 
-/// One row for each budget in use. An empty `topic` stands for all topics. `bytes` and `envelopes` are estimated totals
-/// for the operator. `earned_ms` is when the bucket is full again. `blocked_until_ms` is 0 unless the budget was used up.
+/// The usage table, with one row per storage budget in use. An empty `topic` stands for all topics. `bytes`
+/// and `envelopes` are estimated totals for the operator. `earned_ms` is when the token bucket will be full
+/// again. `blocked_until_ms` is 0 unless the budget was exhausted.
 pub(super) const TABLE: &str = "CREATE TABLE usage (
     caller TEXT NOT NULL,
     topic BLOB NOT NULL,
@@ -35,7 +38,8 @@ pub(super) const TABLE: &str = "CREATE TABLE usage (
     PRIMARY KEY (caller, topic, is_permanent)
 ) WITHOUT ROWID";
 
-/// Partial, so that a caller within its budgets writes no index rows.
+/// The index of exhausted budgets. It is partial, so a caller that stays within its budgets causes no index
+/// writes.
 pub(super) const BLOCKED_INDEX: &str =
     "CREATE INDEX usage_blocked ON usage (caller, blocked_until_ms) WHERE blocked_until_ms > 0";
 
@@ -49,36 +53,40 @@ const FULL_AT: &str = "SELECT earned_ms FROM usage WHERE caller = ? AND topic = 
 const WRITE: &str = "INSERT INTO usage VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) ON CONFLICT DO UPDATE \
      SET bytes = bytes + ?4, envelopes = envelopes + ?5, earned_ms = ?6, blocked_until_ms = ?7";
 
-/// The steps in a budget. More steps count more exactly and write more rows.
+/// The number of units into which a budget is divided for stochastic rounding. A higher number is more
+/// precise but writes more rows.
 const STEPS: u64 = 256;
-/// The shard measures its size again after it has stored this many bytes.
+/// The number of newly stored bytes after which the shard remeasures its size.
 const MEASURE_AFTER_BYTES: u64 = 64 << 10;
-/// How long a caller is told to wait for a full shard, in milliseconds. Clients wait that long even if a reshard makes room.
+/// The retry delay reported to callers when the shard is full, in milliseconds. Clients wait this long even
+/// if a reshard frees up space sooner.
 const FULL_DELAY_MS: u64 = 60 * 1_000;
 
-/// What a shard remembers to avoid reads. Losing it resets no budget.
+/// In-memory usage state that saves database reads. Losing it does not reset any budget.
 #[derive(Debug, Default)]
 pub(super) struct Usage {
-    /// No caller is blocked after this time. `None` until it is read.
+    /// The time at which the last block on any caller ends, or `None` until it has been loaded from the
+    /// table.
     last_block_ms: Cell<Option<u64>>,
     size_bytes: Cell<Option<u64>>,
     unmeasured_bytes: Cell<u64>,
     pruned_ms: Cell<u64>,
-    /// The charges of prepared publishes. A publish that is applied only after a restart is free.
+    /// The charges of prepared cross-shard publishes. They are not persisted, so a publish that is applied
+    /// after a restart is free.
     pub(super) prepared: RefCell<BTreeMap<Transaction, Charges>>,
 }
 
 impl Usage {
-    /// Makes the shard measure its size again.
+    /// Invalidates the cached size, so that the shard remeasures it when it is next needed.
     pub(super) fn forget_size(&self) {
         self.size_bytes.set(None);
     }
 }
 
-/// One of a caller's budgets.
+/// Identifies one of a caller's storage budgets.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Scope {
-    /// Empty for all topics together.
+    /// The topic that the budget covers, or empty for the budget across all topics.
     topic: Bytes,
     is_permanent: bool,
 }
@@ -89,7 +97,7 @@ struct Amount {
     envelopes: u64,
 }
 
-/// What one publish adds to this shard, and who pays.
+/// The storage that one publish adds to this shard, and the caller that is charged for it.
 #[derive(Debug)]
 pub(super) struct Charges {
     payer: Option<CallerId>,
@@ -106,7 +114,8 @@ impl Charges {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Adds up the new envelopes of a publish. Each comes with whether its topic is new too.
+    /// Computes the storage charges for a publish. `fresh` yields each new envelope and whether its topic is
+    /// also new.
     pub(super) fn charges_for<'a>(
         &self,
         callers: &[CallerId],
@@ -128,7 +137,8 @@ impl<P: ObjectPlatform> Shard<P> {
                 }
                 charges.add(topic, false, bytes);
             }
-            // A topic stays for ever, and so does its newest envelope if it is small.
+            // A new topic counts as permanent storage, because it is never deleted, nor is its newest
+            // envelope if that is small.
             if is_new_topic && new_topics.insert(&envelope.topic[..]) {
                 charges.add(Bytes::new(), true, KEPT_HEAD_BYTES.into());
             }
@@ -136,13 +146,14 @@ impl<P: ObjectPlatform> Shard<P> {
         charges
     }
 
-    /// Returns a refusal if the shard is full, or if the charges need a budget that is used up. Duplicates always pass.
+    /// Returns an error status if the shard is full, or if the charges draw on an exhausted budget. A publish
+    /// that contains only duplicates always passes.
     pub(super) fn check_budgets(&self, charges: &Charges) -> Result<Option<Status>, SqlError> {
         if charges.amounts.is_empty() {
             return Ok(None);
         }
         if self.filled_tenths()? >= 10 {
-            // Measure again next time, to notice a deletion at once.
+            // Remeasure next time, so that a deletion is noticed immediately.
             self.usage.forget_size();
             return Ok(Some(rate_limited("shard_capacity", FULL_DELAY_MS)));
         }
@@ -174,7 +185,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(None)
     }
 
-    /// Takes `charges` from the budgets. Call it in the transaction that stores their envelopes.
+    /// Deducts `charges` from the payer's budgets. Must be called in the transaction that stores the
+    /// envelopes.
     pub(super) fn charge(&self, charges: &Charges) -> Result<(), SqlError> {
         self.usage.unmeasured_bytes.update(|bytes| bytes + charges.bytes);
         let Some(payer) = &charges.payer else {
@@ -184,7 +196,8 @@ impl<P: ObjectPlatform> Shard<P> {
         let pressure = f64::from(1 << halvings(tenths));
         let mut random = [0; 4];
         self.platform.random(&mut random);
-        // The remainder of one rounding is again uniform in [0, 1), so one random number serves all of them.
+        // The remainder after each rounding is again uniform in [0, 1), so one random number serves all the
+        // roundings.
         let mut remainder = f64::from(u32::from_le_bytes(random)) / (f64::from(u32::MAX) + 1.0);
         for (scope, amount) in &charges.amounts {
             let exact_steps = self.fraction_of_budget(scope, *amount) * pressure * STEPS as f64;
@@ -211,7 +224,8 @@ impl<P: ObjectPlatform> Shard<P> {
             .map_or(Ok(()), |charges| self.charge(charges))
     }
 
-    /// The part of a day's budget that `amount` takes: by bytes or by envelopes, whichever is more.
+    /// Returns the fraction of a day's budget that `amount` consumes, by bytes or by envelope count,
+    /// whichever is greater.
     fn fraction_of_budget(&self, scope: &Scope, amount: Amount) -> f64 {
         let budgets = &self.configuration.budgets;
         let budget = if scope.is_permanent {
@@ -277,7 +291,7 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(last_ms)
     }
 
-    /// How many whole tenths of its capacity the shard uses.
+    /// Returns how full the shard is, in whole tenths of its capacity.
     pub(super) fn filled_tenths(&self) -> Result<u64, SqlError> {
         let bytes = match self.usage.size_bytes.get() {
             Some(bytes) if self.usage.unmeasured_bytes.get() < MEASURE_AFTER_BYTES => bytes,

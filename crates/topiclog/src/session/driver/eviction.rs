@@ -1,4 +1,4 @@
-//! Ends a stream when another call needs its memory. The pool decides which.
+//! Evicts a stream when another call needs its memory. The memory pool chooses which stream to evict.
 
 use std::{cell::RefCell, ops::Deref};
 
@@ -7,7 +7,7 @@ use conclave_limits::{Evictable, Eviction, has_stalled};
 use super::Shared;
 use crate::{platform::Platform, status::busy};
 
-/// The state of a stream, which its client side, its task and the isolate's memory pool share.
+/// A stream's state, shared by its client side, its background task and the isolate's memory pool.
 pub(super) struct SharedCell<P: Platform>(RefCell<Shared<P>>);
 
 impl<P: Platform> SharedCell<P> {
@@ -29,7 +29,10 @@ impl<P: Platform> Evictable for SharedCell<P> {
         self.try_borrow().ok()?.session.memory.unread_since_ns()
     }
 
-    /// Only the stream's own request may close its connections. Its task does that at the next message, request or timer.
+    /// Fails the stream and frees its queued output.
+    ///
+    /// The shard connections stay open, because only the request that opened them may close them. The
+    /// stream's task does so on the next message, request or timer.
     fn evict(&self, eviction: Eviction) {
         let Ok(mut shared) = self.try_borrow_mut() else {
             return;

@@ -14,7 +14,7 @@ pub struct Requests<P: Platform> {
 }
 
 impl<P: Platform> Requests<P> {
-    /// The stream's connections, for [`crate::Backend::publishing_over`].
+    /// Returns a handle to the stream's shard connections, for use with [`crate::Backend::publishing_over`].
     #[must_use]
     pub fn shard_links(&self) -> ShardLinks<P> {
         ShardLinks {
@@ -30,13 +30,15 @@ impl<P: Platform> Requests<P> {
         });
     }
 
-    /// Whether the stream has ended. The transport must then drop an incomplete frame.
+    /// Returns whether the stream has ended, in which case the transport must discard any partially received
+    /// frame.
     #[must_use]
     pub fn is_over(&self) -> bool {
         self.shared.upgrade().is_none_or(|shared| shared.borrow().is_over)
     }
 
-    /// Marks the end of the requests. The stream ends successfully once earlier requests are handled (API-259).
+    /// Signals that the client will send no more requests. The stream ends successfully once the earlier
+    /// requests have been handled (API-259).
     pub fn end(&self) {
         self.act(|shared| shared.session.end_requests());
     }
@@ -46,7 +48,7 @@ impl<P: Platform> Requests<P> {
         self.act(|_| Err(status));
     }
 
-    /// Whether the client's next frame may be read.
+    /// Returns whether the transport may read the client's next frame, or should apply backpressure instead.
     #[must_use]
     pub fn is_ready(&self) -> bool {
         self.shared.upgrade().is_none_or(|shared| {
@@ -55,7 +57,7 @@ impl<P: Platform> Requests<P> {
         })
     }
 
-    /// Waits until the session has room for the client's next frame.
+    /// Waits until the session can accept the client's next frame.
     pub async fn ready(&self) {
         poll_fn(|context| {
             if self.is_ready() {
@@ -75,7 +77,8 @@ impl<P: Platform> Requests<P> {
         };
         let mut state = shared.borrow_mut();
         if state.is_over {
-            // An eviction wakes nobody, and this client now waits for an answer.
+            // Eviction wakes no task, so wake the stream's task now that the client is waiting for a
+            // response.
             state.wake_task();
             return;
         }

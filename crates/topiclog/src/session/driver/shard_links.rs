@@ -1,4 +1,5 @@
-//! Lends a stream's connections to the publishes of the same client (docs/decisions/0012-streams-on-the-wire.md).
+//! Lets a client's publishes reuse the shard connections of its stream
+//! (docs/decisions/0012-streams-on-the-wire.md).
 
 use std::{fmt, pin::pin, rc::Weak};
 
@@ -12,22 +13,25 @@ use prost::Message as _;
 use super::{Link, SharedCell};
 use crate::platform::{CallError, Platform, Upstream as _};
 
-/// A longer request is sent as a call, so that it delays no read of the stream.
+/// Maximum size of a publish request sent over a stream's shard connection. Larger requests are sent as
+/// separate calls, so that they do not delay the stream's reads.
 const REQUEST_BYTES_MAX: usize = 256 << 10;
 
-/// The open connections of one Subscribe stream to its shards. It keeps neither them nor the stream alive.
+/// A weak handle to a Subscribe stream's open shard connections. It keeps neither the connections nor the
+/// stream alive.
 ///
-/// The runtime lets only the request that opened a connection use it.
+/// The runtime allows a connection to be used only by the request that opened it.
 #[derive(Clone)]
 pub struct ShardLinks<P: Platform> {
     pub(super) shared: Weak<SharedCell<P>>,
 }
 
 impl<P: Platform> ShardLinks<P> {
-    /// Sends the request of the method "store" to `shard`. The future ends as that of [`Platform::call`] does.
+    /// Sends a "store" request to `shard` over the stream's connection. The returned future resolves in the
+    /// same way as [`Platform::call`].
     ///
     /// # Errors
-    /// Gives the request back, unsent, if it is too long or the stream has no open connection to that shard.
+    /// Returns the request, unsent, if it is too large or the stream has no open connection to that shard.
     pub(crate) fn store(
         &self,
         shard: u32,

@@ -30,11 +30,11 @@ const EMPTY_GROUP_MESSAGE: &[u8] = &[0x0a, 0];
 /// A message to a shard, with topics given as numbers.
 #[derive(Debug, PartialEq, Eq)]
 enum Sent {
-    /// The whole set.
+    /// A Register request that replaces the whole topic set.
     Whole(Vec<u8>),
-    /// Added topics and removed topics.
+    /// A Register request with the added topics and the removed topics.
     Change(Vec<u8>, Vec<u8>),
-    /// The id of a read, and its positions.
+    /// A history read, with its id and its `(topic, cursor)` positions.
     Read(u64, Vec<(u8, u64)>),
 }
 
@@ -128,7 +128,7 @@ impl Stream {
         stream
     }
 
-    /// A static stream over topics 1, 2, … on one shard, from these cursors.
+    /// Opens a static stream over topics 1, 2, … on one shard, starting from `cursors`.
     fn open_static(cursors: &[u64]) -> Self {
         let positions = (1u8..).zip(cursors).map(|(n, cursor)| Position {
             topic: topic(n),
@@ -188,7 +188,7 @@ impl Stream {
             .expect("taken");
     }
 
-    /// Answers the latest Register request to the first shard.
+    /// Responds with `heads` to the latest Register request sent to the first shard.
     fn heads(&mut self, heads: &[u64]) -> Result<(), Status> {
         let id = self.session.registrar.last_id(0);
         self.answer_register(id, heads)

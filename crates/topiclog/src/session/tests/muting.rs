@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Topic 1 is muted with a head of 5, and its first read is under way.
+/// Returns a stream whose topic 1 has a head of 5 and is muted, with its first history read in flight.
 fn muted() -> Stream {
     let mut stream = Stream::open_with(&Configuration {
         stream_output_bytes_max: 8 << 10,
@@ -16,7 +16,7 @@ fn muted() -> Stream {
     stream
 }
 
-/// Pushes four envelopes after `head`. Each counts as a KiB, so the last one mutes the topic.
+/// Pushes four envelopes after `head`. Each counts as 1 KiB, so the last one mutes the topic.
 fn flood(stream: &mut Stream, head: u64) {
     for previous in head..head + 4 {
         assert_eq!(stream.sent(), []);

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// A stream with topics registered and acknowledged by its first update.
+/// Returns a stream whose first update has registered `adds` and been acknowledged.
 fn registered(adds: &[(u8, u64)], heads: &[u64]) -> Stream {
     let mut stream = Stream::open();
     stream.update(1, adds, &[]).expect("accepted");
@@ -258,7 +258,7 @@ fn a_topic_that_is_registered_while_another_is_read_gets_its_turn_before_the_nex
 fn a_topic_that_is_registered_while_another_waits_for_its_client_gets_its_first_turn_before_that_ones_second()
 {
     let mut stream = Stream::open_with(&Configuration {
-        // So small that no read starts while a frame is queued.
+        // Small enough that no history read starts while a frame is queued.
         stream_output_bytes_max: 100,
         ..configuration()
     });

@@ -1,8 +1,8 @@
-//! Compacts the archive: removes the bodies of deleted envelopes. Start at `Shard::compact_segment`.
+//! Compacts the archive by removing the bodies of deleted envelopes. Start at `Shard::compact_segment`.
 //!
-//! A segment that has lost an envelope is replaced by one with the remaining bodies. So one envelope that never expires
-//! cannot keep its neighbours' bytes stored. The old segment stays for some days, because a read or a backup that began
-//! earlier may still need it.
+//! When one of a segment's envelopes is deleted, the segment is replaced by a new one with the remaining
+//! bodies, so that a single envelope that never expires cannot keep its neighbours' bytes in storage. The old
+//! segment is kept for several days, because a read or backup that started earlier may still need it.
 
 use conclave_grpc_web::Status;
 use conclave_sql::Sql as _;
@@ -18,7 +18,7 @@ use crate::{
 const RELINK: &str = "UPDATE envelope SET segment = ?, archived_start = ? WHERE seq = ?";
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Rewrites or deletes one segment that is due.
+    /// Rewrites or deletes one archive segment that is due for compaction, if there is one.
     pub(super) async fn compact_segment(&self) -> Result<(), Status> {
         let sql = self.platform.sql();
         match catalog::take_due(sql, self.archive_now_ms(), self.retry_at_ms()).map_err(from_sql_error)? {
@@ -27,7 +27,8 @@ impl<P: ObjectPlatform> Shard<P> {
             Some(segment) if segment.is_borrowed() => catalog::remove(sql, &segment).map_err(from_sql_error),
             Some(_) if !self.may_delete_segments().await? => Ok(()),
             Some(segment) => {
-                // Fails in a run that has been replaced, whose list may be out of date.
+                // Syncing fails if a newer instance of this shard has taken over, in which case this
+                // instance's segment catalogue may be stale.
                 self.platform.sync().await?;
                 self.archiving
                     .store
@@ -41,7 +42,7 @@ impl<P: ObjectPlatform> Shard<P> {
     async fn rewrite(&self, old: &Segment) -> Result<(), Status> {
         let sql = self.platform.sql();
         let remaining = loading::locate_in(sql, old).map_err(from_sql_error)?;
-        // The bodies lie in one segment, so one range with any gaps is the cheapest way to read them.
+        // The bodies are all in one segment, so it is cheapest to read them as a single range, gaps included.
         let bodies = self.load(&remaining, u64::MAX).await?;
         let relink = |new: u64, entries: &[Entry]| {
             entries

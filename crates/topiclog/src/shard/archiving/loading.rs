@@ -1,7 +1,8 @@
-//! Puts archived bodies back into the result of a read. Start at `Shard::fill_bodies`.
+//! Restores archived bodies in the result of a read. Start at `Shard::fill_bodies`.
 //!
-//! A read returns an archived envelope with an empty body, and has already counted the true size against its limits.
-//! The locations of the bodies are looked up before the first await, so the result still shows one moment.
+//! A read returns an archived envelope with an empty body, but has already counted the body's real size
+//! against its limits. The bodies' locations are looked up before the first await, so the result is still a
+//! consistent snapshot.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -23,14 +24,15 @@ use crate::{
     status::{self, from_sql_error},
 };
 
-/// A stream's read begins no further topic once it has this many archived envelopes.
+/// The number of archived envelopes after which a stream's history read includes no further topics.
 const STREAM_BODIES: usize = 128;
-/// A read that needs no more memory than this counts as small, in bytes.
+/// The most memory that an archive read may need and still count as small, in bytes. Small reads may fill
+/// more of the memory pool than large ones.
 const SMALL_READ_BYTES: u64 = 1 << 20;
-/// The memory of an envelope in a result, apart from its body, in bytes.
+/// The memory that an envelope uses in a read result, excluding its body, in bytes.
 const ENVELOPE_BYTES: u64 = 256;
 
-/// Where an archived body lies.
+/// The location of an envelope's body in the archive.
 #[derive(Debug)]
 pub(super) struct BodyLocation {
     segment: Segment,
@@ -41,7 +43,8 @@ pub(super) struct BodyLocation {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Reads history for a stream. A reader at a limit is told to wait, and its stream stays open.
+    /// Reads a page of history for a stream, including archived bodies. If the reader has hit a rate or
+    /// memory limit, returns an empty page with a retry delay, so that its stream stays open.
     pub(in crate::shard) async fn read_runs(&self, request: &Read) -> Result<Page, Status> {
         let mut runs = runs::read(self.platform.sql(), request).map_err(from_sql_error)?;
         let mut archived = 0;
@@ -76,7 +79,8 @@ impl<P: ObjectPlatform> Shard<P> {
         self.fill_bodies(&mut bodies, reader).await
     }
 
-    /// Loads the empty ones of `bodies` from the archive, and charges `reader`. Without any, it neither reads nor waits.
+    /// Loads each empty body in `bodies` from the archive, and charges `reader` for it. If no body is empty,
+    /// returns immediately without any I/O.
     pub(in crate::shard) async fn fill_bodies(
         &self,
         bodies: &mut dyn Iterator<Item = (&EnvelopeMeta, &mut Bytes)>,
@@ -110,7 +114,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(())
     }
 
-    /// Charges one unit for each range, which costs about as much as a call. Acquires the memory for the wait.
+    /// Charges `reader` for an archive read, and leases the memory needed while the read is in flight. Each
+    /// contiguous byte range is charged as one unit, because it costs about as much as a call.
     fn charge_reader(
         &self,
         reader: Option<CallerId>,
@@ -119,10 +124,11 @@ impl<P: ObjectPlatform> Shard<P> {
     ) -> Result<Lease, Status> {
         let now_ns = self.platform.now_ns();
         let mut memory = self.memory.lease(reader.as_ref(), now_ns);
-        // A loaded body is copied once on its way.
+        // Count each loaded body twice, because it is copied once before it is sent.
         let loaded_bytes: u64 = locations.iter().map(|body| 2 * (body.end - body.start)).sum();
         let bytes = held_bytes + loaded_bytes;
-        // However slow the archive is, a third of the pool stays free for publishes. Large reads leave room for small ones.
+        // However slow the archive is, keep a third of the pool free for publishes. Large reads have a lower
+        // cap, to leave space for small ones.
         let pool_bytes = self
             .configuration
             .budgets
@@ -147,7 +153,8 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(memory)
     }
 
-    /// Loads bodies and checks their hashes. Those at most `gap_bytes` apart are read as one range.
+    /// Loads bodies from the archive and verifies their hashes. Bodies at most `gap_bytes` apart in the same
+    /// segment are read as a single range.
     pub(super) async fn load(
         &self,
         locations: &[BodyLocation],

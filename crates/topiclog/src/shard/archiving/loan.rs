@@ -1,7 +1,9 @@
-//! Lets the children of a [reshard](crate::reshard) read archived bodies where they are, so that the switch waits for none of them.
+//! Lets the child shards of a [reshard](crate::reshard) read archived bodies in place, so that the switchover
+//! does not have to wait for any to be copied.
 //!
-//! A child *borrows* its parent's segments: it lists each as `PARENT/NAME`, and as due. So compaction soon replaces them with
-//! segments of its own. Until no shard lists a segment of the *lender* any more, the lender deletes none.
+//! A child *borrows* its parent's segments: it lists each one in its catalogue as `PARENT/NAME` and marks it
+//! as due, so compaction soon replaces them with the child's own segments. The *lender* deletes no segments
+//! until no other shard lists any of them.
 
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql, SqlError};
@@ -13,38 +15,45 @@ use crate::{
     status::from_sql_error,
 };
 
-/// Has a row while other shards may borrow from this one.
+/// The schema of the `loan` table, which has one row while other shards may be borrowing this shard's archive
+/// segments.
 pub(in crate::shard) const TABLE: &str = "CREATE TABLE loan (id INTEGER PRIMARY KEY CHECK (id = 1))";
 
-/// How long a lender waits before it asks its borrowers again, in milliseconds.
+/// How long a shard waits before checking again whether other shards still borrow its archive segments, in
+/// milliseconds.
 const ASK_AGAIN_MS: u64 = 6 * 60 * 60 * 1_000;
 
-/// Makes a parent keep its segments.
+/// Marks a reshard's parent shard as a lender, so that it keeps its archive segments while its children still
+/// refer to them.
 pub(crate) fn lend(sql: &impl Sql) -> Result<(), SqlError> {
     sql.execute("INSERT OR IGNORE INTO loan VALUES (1)", &[])
 }
 
-/// Turns a child's copy of the list of `parent` into borrowed segments. Those that the parent has borrowed keep their lender.
+/// Marks the segments in a child shard's copy of the archive catalogue of `parent` as borrowed from `parent`.
+/// Segments that the parent had itself borrowed keep their original lender.
 pub(crate) fn borrow(sql: &impl Sql, parent: u32) -> Result<(), SqlError> {
     sql.execute("DELETE FROM segment WHERE is_used = 0", &[])?;
     sql.execute(
         "UPDATE segment SET name = iif(instr(name, '/'), name, ? || name), due_ms = 0",
         &[format!("{parent}/").into()],
     )?;
-    // A restore may have emptied this shard, and the copy has replaced its list of segments to delete. So it searches again.
+    // A restore may have emptied this shard, and the copy has overwritten its list of segments to delete, so
+    // schedule a new search for orphaned segments.
     sql.execute("UPDATE archive SET bytes = 0, failure = '', is_restored = 1", &[])
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Handles the "borrows" call: whether this shard lists a segment of `lender`, used or not.
+    /// Handles the "borrows" call: returns whether this shard's archive catalogue lists any segment that
+    /// belongs to the shard `lender`, whether used or not.
     pub(in crate::shard) fn borrows(&self, lender: u32) -> Result<bool, Status> {
-        // '0' follows '/'.
+        // '0' follows '/' in ASCII, so this range matches exactly the names that start with `LENDER/`.
         let statement = "SELECT 1 FROM segment WHERE name > ?1 || '/' AND name < ?1 || '0' LIMIT 1";
         let rows = self.platform.sql().query(statement, &[lender.to_string().into()]);
         Ok(!rows.map_err(from_sql_error)?.is_empty())
     }
 
-    /// Whether this shard may delete its unused segments. If a borrower is left, postpones all of them.
+    /// Returns whether this shard may delete its unused archive segments. If another shard still borrows any
+    /// of its segments, postpones all deletions and returns `false`.
     pub(super) async fn may_delete_segments(&self) -> Result<bool, Status> {
         let sql = self.platform.sql();
         if sql
@@ -54,7 +63,7 @@ impl<P: ObjectPlatform> Shard<P> {
         {
             return Ok(true);
         }
-        // A child has a higher number than its parent.
+        // A child shard always has a higher index than its parent, so only those shards can be borrowers.
         let later = self.index + 1..self.deployment_record.routing()?.shard_count();
         let answers =
             join_all(later.map(|shard| self.call_shard(shard, "borrows", self.index.encode_to_vec())));

@@ -1,10 +1,10 @@
-//! A shard's use of its [archive](crate::archive). This file runs the background work from the alarm, one limited step
-//! at a time. It sets no alarm when no work is left. Start at `Shard::run_archiving`.
+//! The shard's side of the [archive](crate::archive). This file runs the background work from the alarm, one
+//! bounded step at a time, and sets no alarm once no work is left. Start at `Shard::run_archiving`.
 //!
 //! - `moving`: moves old bodies into segments;
 //! - `compaction`: rewrites and deletes segments;
-//! - `loading`: puts archived bodies back into the results of reads;
-//! - `loan`: shares segments with the children of a reshard.
+//! - `loading`: restores archived bodies in read results;
+//! - `loan`: shares segments with the child shards of a reshard.
 
 mod compaction;
 mod loading;
@@ -29,11 +29,11 @@ use crate::{
     status::from_sql_error,
 };
 
-/// The pause between two steps, in milliseconds. Leaves most of the shard's time to its callers.
+/// The pause between archiving steps, in milliseconds. It leaves most of the shard's time for serving calls.
 const STEP_PAUSE_MS: u64 = 100;
-/// The longest wait before a failed step is tried again, in milliseconds.
+/// The longest delay before a failed archiving step is retried, in milliseconds.
 const RETRY_MS_MAX: u64 = 60_000;
-/// The callers whose reads of the archive a shard remembers.
+/// Maximum number of callers for which a shard tracks the archive read rate limit.
 const READERS_MAX: usize = 1_024;
 
 #[derive(Clone, Copy, Debug)]
@@ -45,15 +45,16 @@ enum Task {
 
 const TASKS: [Task; 3] = [Task::Search, Task::Compact, Task::Move];
 
-/// The state in memory. Losing it only repeats some work.
+/// A shard's in-memory archiving state. Losing it only causes some work to be repeated.
 #[derive(Debug)]
 pub(super) struct Archiving<P> {
     store: Store<P>,
-    /// A copy of the stored row, so that a publish need not read it.
+    /// A cached copy of the stored progress row, so that publishes do not have to query it.
     progress: RefCell<Progress>,
-    /// Only one step runs at a time, so no segment is deleted while it is written.
+    /// Whether an archiving step is running. Only one runs at a time, so a segment cannot be deleted while it
+    /// is being written.
     is_running: Cell<bool>,
-    /// For each task, when it may run again after a failure.
+    /// The earliest time at which each task may be retried after a failure, indexed by `Task`.
     retry_at_ms: [Cell<u64>; TASKS.len()],
     search: Search,
     readers: RefCell<BucketTable<CallerId>>,
@@ -73,7 +74,7 @@ impl<P: ObjectPlatform> Archiving<P> {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Runs one step of each task that is due, and sets the alarm for the next.
+    /// Runs one step of each archiving task that is due, and sets the alarm for the next step.
     pub(super) async fn run_archiving(&self) {
         let archiving = &self.archiving;
         let sql = self.platform.sql();
@@ -99,24 +100,25 @@ impl<P: ObjectPlatform> Shard<P> {
                     .iter()
                     .all(|at_ms| at_ms.get() <= self.archive_now_ms())
             {
-                // The text only informs the operator, so an error may be ignored.
+                // The failure message is only informational for the operator, so ignore an error in storing
+                // it.
                 let _ = sql.execute(
                     "UPDATE archive SET failure = ?1 WHERE failure != ?1",
                     &[failure.unwrap_or_default().into()],
                 );
             }
-            // After an error, the old copy makes the next step repeat a scan.
+            // If reloading fails, the stale copy only makes the next step repeat a scan.
             let _ = self.reload_progress();
         }
         self.arm_archiving();
     }
 
-    /// Sets the alarm for the next step, if any work is left. Call it after deleting envelopes.
+    /// Sets the alarm for the next archiving step, if any work is left. Call this after deleting envelopes.
     pub(crate) fn arm_archiving(&self) {
         TASKS.into_iter().for_each(|task| self.arm_task(task));
     }
 
-    /// How many whole tenths of its capacity the archive uses. 0 if archiving is off.
+    /// Returns how full the archive is, in whole tenths of its capacity, or 0 if archiving is disabled.
     pub(super) fn archive_tenths(&self) -> u64 {
         let bytes = self.archiving.progress.borrow().bytes;
         (10 * bytes)
@@ -146,7 +148,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let due_ms = match task {
             Task::Search => progress.needs_search(&self.configuration.restored).then_some(0),
             Task::Compact if !self.may_clean_up() => None,
-            // After an error, the step reports the failure and waits.
+            // If the query fails, treat the task as due, so that its step reports the failure and backs off.
             Task::Compact => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
             Task::Move => self.move_due_ms(&progress),
         };

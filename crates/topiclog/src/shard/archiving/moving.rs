@@ -1,7 +1,9 @@
-//! Moves old bodies out of the shard, in the order of their sequence ids. Start at `Shard::move_bodies`.
+//! Moves old envelope bodies from the shard to the archive, in sequence id order. Start at
+//! `Shard::move_bodies`.
 //!
-//! A step lists a new segment, writes it, and then replaces the rows in one transaction. Until that transaction, the
-//! bodies are still in the shard and the segment is due for deletion.
+//! Each step adds a new segment to the catalogue, writes the segment, and then replaces the envelopes' rows
+//! in one transaction. Until that transaction commits, the bodies remain in the shard and the segment is
+//! scheduled for deletion.
 
 use bytes::Bytes;
 use conclave_envelope::topic::TopicKind;
@@ -20,9 +22,10 @@ use crate::{
     status::from_sql_error,
 };
 
-/// The envelopes that one step looks at.
+/// Maximum envelopes scanned by one archiving step.
 const STEP_ROWS: u64 = 500;
-/// A shard that is short of room moves bodies at this part of the usual age: after half an hour instead of a day.
+/// The divisor applied to the archiving age when a shard is low on storage, so that bodies move after half an
+/// hour instead of a day.
 const HURRIED_PART: u64 = 48;
 
 const SCAN: &str = "SELECT seq, server_ns, expiry_ns, length(body), topic.topic \
@@ -30,14 +33,15 @@ const SCAN: &str = "SELECT seq, server_ns, expiry_ns, length(body), topic.topic 
 
 const BODIES: &str = "SELECT seq, body FROM json_each(?) AS asked CROSS JOIN envelope ON seq = asked.value";
 
-/// Emptying a body in place would free no page of the table.
+/// Deletes and returns the listed envelopes' rows, to be reinserted without their bodies. Emptying the bodies
+/// in place would not free any of the table's pages.
 const TAKE_OUT: &str = "DELETE FROM envelope WHERE seq IN (SELECT value FROM json_each(?)) \
      RETURNING seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, epoch";
 
 const PUT_BACK: &str = "INSERT INTO envelope (seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, \
      epoch, body, segment, archived_start, archived_bytes) VALUES (?, ?, ?, ?, ?, ?, ?, x'', ?, ?, ?)";
 
-/// Where one envelope's body lies in a new segment.
+/// The position of one envelope's body within a new archive segment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Entry {
     pub(super) sequence_id: u64,
@@ -45,11 +49,13 @@ pub(super) struct Entry {
     pub(super) bytes: u64,
 }
 
-/// Makes envelopes point to their entries in the segment with this id. The entries ascend by sequence id.
+/// A callback that points envelope rows at their entries in the archive segment with the given id. The
+/// entries are sorted by sequence id.
 type Link<'a> = &'a dyn Fn(u64, &[Entry]) -> Result<(), SqlError>;
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Schedules the move of new envelopes. Runs no statement while older bodies wait.
+    /// Schedules archiving for the bodies of newly stored envelopes. Runs no SQL if older bodies are already
+    /// waiting to be archived.
     pub(in crate::shard) fn note_bodies(&self, fresh: &[Fresh]) {
         let may_move = |new: &&Fresh| self.may_move(&new.envelope.topic, new.envelope.body.len() as u64);
         let Some(first) = fresh.iter().find(may_move) else {
@@ -58,12 +64,13 @@ impl<P: ObjectPlatform> Shard<P> {
         let before = first.receipt.sequence_id - 1;
         let stored_ms = first.receipt.server_ns / NS_PER_MS;
         let progress = self.archiving.progress.borrow();
-        // A cross-shard publish can be applied after envelopes with higher ids have moved.
+        // A cross-shard publish can be applied after envelopes with higher ids have been archived, so the
+        // watermark may have to move back.
         let is_covered = progress.oldest_ms.is_some() && progress.moved_through <= before;
         drop(progress);
         if !is_covered {
             let statement = "UPDATE archive SET moved_through = min(moved_through, ?), oldest_ms = ?";
-            // After an error, a later envelope schedules the move.
+            // If this update fails, a later envelope will schedule the archiving.
             let _ = integers([before, stored_ms])
                 .and_then(|values| self.platform.sql().execute(statement, &values));
             let _ = self.reload_progress();
@@ -74,7 +81,8 @@ impl<P: ObjectPlatform> Shard<P> {
     pub(super) fn move_due_ms(&self, progress: &Progress) -> Option<u64> {
         let has_room = progress.bytes < self.configuration.archive.capacity_bytes();
         let oldest_ms = progress.oldest_ms.filter(|_| has_room)?;
-        // An envelope that a wrong clock has dated far ahead must not hold up all later ones.
+        // An envelope dated far in the future by a faulty clock must not block the archiving of all later
+        // ones.
         let is_misdated = oldest_ms >= self.archive_now_ms() + self.age_ms();
         Some(if is_misdated {
             0
@@ -83,7 +91,7 @@ impl<P: ObjectPlatform> Shard<P> {
         })
     }
 
-    /// Moves the oldest bodies into one segment.
+    /// Moves the oldest envelope bodies into one new archive segment.
     pub(super) async fn move_bodies(&self) -> Result<(), Status> {
         let sql = self.platform.sql();
         let bodies = self.oldest_bodies().map_err(from_sql_error)?;
@@ -94,8 +102,8 @@ impl<P: ObjectPlatform> Shard<P> {
         self.advance().map_err(from_sql_error).and(written)
     }
 
-    /// Writes `bodies`, each with its sequence id, as a new segment, unless there are none. Runs `link` when the segment
-    /// is durable.
+    /// Writes `bodies`, each paired with its sequence id, as a new archive segment, and calls `link` once the
+    /// segment is durable. Does nothing if `bodies` is empty.
     pub(super) async fn write_segment(
         &self,
         bodies: Vec<(u64, Bytes)>,
@@ -130,7 +138,8 @@ impl<P: ObjectPlatform> Shard<P> {
         linked.map_err(from_sql_error)
     }
 
-    /// Loads the bodies for the next segment, topic by topic, so that a read of one topic needs one range.
+    /// Loads the bodies for the next archive segment. They are grouped by topic, so that reading one topic
+    /// needs only one byte range.
     fn oldest_bodies(&self) -> Result<Vec<(u64, Bytes)>, SqlError> {
         let now_ms = self.archive_now_ms();
         let age_ms = self.age_ms();
@@ -152,7 +161,8 @@ impl<P: ObjectPlatform> Shard<P> {
             .collect()
     }
 
-    /// Stores how far no body is left to move. Scans again, because envelopes may have arrived during the step.
+    /// Persists the archive watermark: the sequence id up to which no body still needs archiving. Rescans
+    /// first, because envelopes may have arrived during the step.
     fn advance(&self) -> Result<(), SqlError> {
         let scanned = self.scan()?;
         let (through, oldest_ms) = match (scanned.iter().find(|next| next.may_move), scanned.last()) {
@@ -170,7 +180,7 @@ impl<P: ObjectPlatform> Shard<P> {
             .execute(statement, &[to_value(through)?, to_value(oldest_ms)?])
     }
 
-    /// Lists the next envelopes without loading their bodies.
+    /// Lists the next envelopes after the archive watermark, without loading their bodies.
     fn scan(&self) -> Result<Vec<Scanned>, SqlError> {
         let after = self.archiving.progress.borrow().moved_through;
         let now_ns = self.platform.now_ns();
@@ -191,13 +201,16 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(scanned)
     }
 
-    /// Identity logs stay. Each update is checked against its whole log, and no publish should depend on the archive.
+    /// Returns whether a body of this size on `topic` is eligible for archiving. Identity logs are never
+    /// archived, because each update is validated against its whole log and no publish should depend on the
+    /// archive.
     fn may_move(&self, topic: &[u8], body_bytes: u64) -> bool {
         body_bytes >= self.configuration.archive.body_bytes_min
             && topic.first() != Some(&(TopicKind::IdentityUpdate as u8))
     }
 
-    /// The age at which a body may move. It drops shortly before the shard would lower its callers' budgets.
+    /// Returns the age at which a body may be archived, in milliseconds. The age is reduced shortly before
+    /// the shard is full enough to lower its callers' storage budgets.
     fn age_ms(&self) -> u64 {
         let is_short_of_room = self.filled_tenths().is_ok_and(|tenths| tenths >= FREE_TENTHS);
         self.configuration.archive.after_ms() / if is_short_of_room { HURRIED_PART } else { 1 }
@@ -212,7 +225,8 @@ struct Scanned {
     may_move: bool,
 }
 
-/// Replaces each envelope's row with one that has no body. An envelope that was deleted meanwhile stays deleted.
+/// Replaces each envelope's row with one that points into `segment` and has no body. An envelope that was
+/// deleted in the meantime stays deleted.
 fn replace_rows(sql: &impl Sql, segment: u64, entries: &[Entry]) -> Result<(), SqlError> {
     let list = json_list(entries, |json, entry| {
         json.push_str(&entry.sequence_id.to_string())
