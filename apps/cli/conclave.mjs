@@ -4,24 +4,25 @@
 const SUBCOMMANDS = new Map([
   ["init", { summary: "Create a chat app in a new folder", module: "./init/main.mjs" }],
   ["dev", { summary: "Serve the backend, the site and your app on this machine", module: "./dev/main.mjs" }],
-  ["deploy", { summary: "Check your Worker, and put it on your Cloudflare account", module: "./deploy/main.mjs" }],
-  ["check", { summary: "Try the main paths of a deployment, and say what fails", module: "./check/main.mjs" }],
+  ["deploy", { summary: "Check your Worker and deploy it to your Cloudflare account", module: "./deploy/main.mjs" }],
+  ["check", { summary: "Test a running deployment and diagnose failures", module: "./check/main.mjs" }],
   [
     "bundle",
-    { summary: "Write what `dev` serves into one folder, for your own Linux server", module: "./bundle/main.mjs" },
+    { summary: "Package what `dev` serves into a folder for your own Linux server", module: "./bundle/main.mjs" },
   ],
   ["operate", { summary: "Inspect, repair, back up and restore a running deployment", module: "./operate/main.mjs" }],
-  ["verify", { summary: "Check an exported history, offline", module: "./verify/main.mjs" }],
+  ["verify", { summary: "Verify an exported history offline", module: "./verify/main.mjs" }],
 ]);
 
-const HELP = `Certified conversations: every post is signed and stored by its members.
+const HELP = `Certified conversations, in which the members sign and store every post.
 
 Usage: conclave COMMAND [OPTIONS]
 
 Commands:
 ${[...SUBCOMMANDS].map(([name, { summary }]) => `  ${name.padEnd(9)}${summary}`).join("\n")}
 
-Start with \`conclave init my-app\`. Each command has a --help. --version prints the version.`;
+Get started with \`conclave init my-app\`.
+Run \`conclave COMMAND --help\` for help with a command, or \`conclave --version\` to print the version.`;
 
 process.exitCode = await run(process.argv.slice(2));
 
@@ -29,7 +30,7 @@ async function run(/** @type {string[]} */ [name, ...words]) {
   // This file has no static imports, so that old Node versions reach this check. The client also needs
   // `getBuiltinModule`.
   if (typeof process.getBuiltinModule !== "function") {
-    console.error(`error: Node ${process.versions.node} is too old; install a current one from https://nodejs.org`);
+    console.error(`error: Node ${process.versions.node} is too old; install a current version from https://nodejs.org`);
     return 1;
   }
   const subcommand = SUBCOMMANDS.get(name);
@@ -42,6 +43,6 @@ async function run(/** @type {string[]} */ [name, ...words]) {
     console.log(HELP);
     return 0;
   }
-  console.error(name === undefined ? HELP : `error: there is no command "${name}"\n\n${HELP}`);
+  console.error(name === undefined ? HELP : `error: unknown command "${name}"\n\n${HELP}`);
   return 2;
 }

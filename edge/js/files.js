@@ -27,7 +27,7 @@ export function fileResponse(headers, length, source) {
       const written = writer.write(bytes).then(() => true);
       for (let waitedMs = 0; !(await within(EVICTION_CHECK_MS, written)); ) {
         waitedMs += EVICTION_CHECK_MS;
-        if (waitedMs >= STEP_MS || source.isEvicted()) throw new Error("the client does not read the file");
+        if (waitedMs >= STEP_MS || source.isEvicted()) throw new Error("the client is not reading the file");
       }
     }
     await writer.close();

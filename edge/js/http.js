@@ -35,7 +35,7 @@ const TEXT_TYPE = "application/grpc-web-text";
 const FULL_PIECE_BYTES = 64 << 10;
 
 const UNAVAILABLE = 14;
-const LOST_MESSAGE = "the call was cut short by a failure";
+const LOST_MESSAGE = "the call was interrupted by an internal failure";
 
 /** A trailer frame with UNAVAILABLE: the outcome is unknown, and the caller may retry. */
 const LOST_TRAILERS = (() => {
@@ -56,7 +56,7 @@ function lostTrailers(/** @type {string | null} */ contentType) {
 /** Builds the response for a request whose WebAssembly instance was lost, without using WebAssembly. Logs `cause`. */
 export function lostResponse(/** @type {Request} */ request, /** @type {unknown} */ cause) {
   const requestId = crypto.randomUUID();
-  console.error(`the call ${requestId} was cut short: ${cause}`);
+  console.error(`the call ${requestId} was interrupted: ${cause}`);
   const asked = (request.headers.get("content-type") ?? "").toLowerCase();
   const headers = new Headers({ "access-control-allow-origin": "*" });
   if (!/^application\/grpc-web|^text\/plain.*format=grpc-web/.test(asked)) return wholeResponse(503, headers, []);
@@ -277,7 +277,7 @@ export function streamResponse(headers, source, beforeClose) {
           const chunk = await source.next();
           mayBeInFrame = chunk?.length === FULL_PIECE_BYTES;
           if (chunk) controller.enqueue(chunk);
-          else if (!isCancelled && source.isCut()) breakOff(controller, "the client does not read the stream");
+          else if (!isCancelled && source.isCut()) breakOff(controller, "the client is not reading the stream");
           else await close(controller);
         } catch (error) {
           // After a trap, `watch` sends the status. Rethrowing would abort the response before it could do so.

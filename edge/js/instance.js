@@ -130,7 +130,7 @@ function replace() {
  */
 function loseCutShort() {
   openCalls = 0;
-  lose("the runtime has ended an invocation inside it", false);
+  lose("the runtime terminated an invocation that was running in it", false);
 }
 
 /** @param {unknown} error @param {boolean} isInThisTurn */

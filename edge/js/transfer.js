@@ -166,7 +166,7 @@ export function largeResponse(headers, parts, memory) {
   };
   const giveUp = (/** @type {ReadableStreamDefaultController} */ controller) => {
     release();
-    controller.error(new Error("the client does not read the response"));
+    controller.error(new Error("the client is not reading the response"));
   };
   const giveUpAfter = (/** @type {number} */ ms, /** @type {ReadableStreamDefaultController} */ controller) => {
     clearTimeout(deadline);

@@ -39,10 +39,10 @@ impl AppLogin {
                     Err(problem) => (problem, Status::internal),
                 },
                 Some(Err(thrown)) => (describe(thrown), Status::unavailable),
-                None => (format!("no answer within {DEADLINE_MS} ms"), Status::unavailable),
+                None => (format!("timed out after {DEADLINE_MS} ms"), Status::unavailable),
             };
-        console_error!("`authenticate` has failed: {problem}");
-        Err(status("the app's `authenticate` has failed; its log says why"))
+        console_error!("`authenticate` failed: {problem}");
+        Err(status("the app's `authenticate` failed; see its log for details"))
     }
 }
 

@@ -55,7 +55,7 @@ impl Refusal {
                 Status::permission_denied(rejection.to_string())
             }
             Self::Rejected(rejection) => Status::unauthenticated(rejection.to_string()),
-            Self::NoKeys => Status::unavailable("the keys that tokens are signed with cannot be had"),
+            Self::NoKeys => Status::unavailable("the keys for verifying tokens are unavailable"),
         }
     }
 }
@@ -210,10 +210,7 @@ fn fetch(url: JwksUrl, timing: Timing, lease: Lease, platform: &impl Platform) {
 async fn fetch_once(url: &JwksUrl) -> Result<KeySet, String> {
     let report = |index, why| {
         if index < KEY_COUNT_MAX {
-            console_warn!(
-                "key {index} of the key set at {} is skipped: it {why}",
-                url.host()
-            );
+            console_warn!("skipping key {index} of the key set at {}: it {why}", url.host());
         }
     };
     match outbound::fetch_json(url.expose(), None, KEY_SET_BYTES_MAX, FETCH_DEADLINE_MS).await {
@@ -221,6 +218,6 @@ async fn fetch_once(url: &JwksUrl) -> Result<KeySet, String> {
         Err(TransportError::Failed) => Err("no connection".to_owned()),
         Err(TransportError::HttpStatus(status)) => Err(format!("HTTP status {status}")),
         Err(TransportError::TooLong) => Err(format!("it is longer than {KEY_SET_BYTES_MAX} bytes")),
-        Err(TransportError::DeadlineExceeded) => Err(format!("no answer within {FETCH_DEADLINE_MS} ms")),
+        Err(TransportError::DeadlineExceeded) => Err(format!("timed out after {FETCH_DEADLINE_MS} ms")),
     }
 }

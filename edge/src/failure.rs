@@ -138,7 +138,7 @@ pub(crate) async fn in_object(platform: &DurableObject, method: &str) -> Option<
     Some(b"done".to_vec())
 }
 
-#[allow(clippy::panic, reason = "it is what this module is for")]
+#[allow(clippy::panic, reason = "this module exists to inject failures")]
 fn fail(how: &str) {
     match how {
         "panic" => panic!("on purpose"),
@@ -150,7 +150,7 @@ fn fail(how: &str) {
     }
 }
 
-#[allow(unconditional_recursion, reason = "it is to exhaust the stack")]
+#[allow(unconditional_recursion, reason = "deliberately overflows the stack")]
 fn deeper(depth: u64) -> u64 {
     std::hint::black_box(deeper(std::hint::black_box(depth) + 1)) + 1
 }

@@ -100,7 +100,7 @@ impl ObjectHost {
     /// Handles the object's alarm. If this fails, the runtime logs the error and retries the alarm.
     pub async fn alarm(&self) -> Result<(), String> {
         let result = async { self.host()?.alarm().await }.await;
-        result.map_err(|status| format!("the alarm of {} has failed: {}", self.name, status.message))
+        result.map_err(|status| format!("the alarm of {} failed: {}", self.name, status.message))
     }
 }
 

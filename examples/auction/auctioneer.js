@@ -1,13 +1,16 @@
-// An agent that closes an auction fairly, although its bidders close their laptops or lie. docs/deadlines.md explains it.
-// Each auction has its own object and its own group. A bid is a post such as "Bid 120".
+// An agent that closes an auction at its deadline. Read docs/deadlines.md for the risks first. Each auction has
+// its own Durable Object and its own group. A bid is a post such as "Bid 120".
 import { readContent, withContext } from "@conclave/client";
 import { judgePost } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 
-/** The backend's clock may be a little behind the object's, and it dates a post just before it stores it. */
+/**
+ * How long to wait after the deadline. The backend's clock may lag slightly behind the object's, and the backend
+ * timestamps a post just before storing it.
+ */
 const MARGIN_MS = 2_000;
 
-/** A bid says nothing else: a second part could add a condition. Returns 0 for any other post. */
+/** Returns a bid's amount, or 0 for any other post. A bid has only one part, since a second could add a condition. */
 function amountOf({ content }) {
   const { body, text } = readContent(content);
   return body.length === 1 ? Number(/^Bid (\d{1,9})$/.exec(text)?.[1] ?? 0) : 0;
@@ -15,7 +18,7 @@ function amountOf({ content }) {
 
 const listOf = (bids) => [...new Set(bids.map(({ from }) => from))].join(", ");
 
-/** Returns the bids among `posts`, except the late ones and those of a retired device. A bid's `time` can be missing. */
+/** Returns the bids among `posts`, excluding late bids and bids from retired devices. A bid's `time` may be missing. */
 async function bidsOf(endpoint, { address, closesAt }, posts) {
   const bids = [];
   for await (const post of posts) {
@@ -29,17 +32,20 @@ async function bidsOf(endpoint, { address, closesAt }, posts) {
   return bids;
 }
 
-/** The highest bid wins, and of two equal ones the earlier. The text also names whose bid could not be counted. */
+/**
+ * Returns the text of the result, which also lists any bidders whose bids could not be counted. The highest bid wins,
+ * and ties go to the earlier bid.
+ */
 function resultOf(certified, awaited) {
   const { dated = [], undated = [] } = Object.groupBy(certified, ({ time }) => (time ? "dated" : "undated"));
   const [best] = dated.sort((one, other) => other.amount - one.amount || one.time - other.time);
   const sentences = [best ? `Sold to ${best.from} for ${best.amount}.` : "Not sold."];
-  if (awaited.length > 0) sentences.push(`Not certified in time: a bid of ${listOf(awaited)}.`);
-  if (undated.length > 0) sentences.push(`Not counted, because its time is unknown: a bid of ${listOf(undated)}.`);
+  if (awaited.length > 0) sentences.push(`Not certified in time: a bid from ${listOf(awaited)}.`);
+  if (undated.length > 0) sentences.push(`Not counted, because its time is unknown: a bid from ${listOf(undated)}.`);
   return sentences.join(" ");
 }
 
-/** Posts at most once for each key, because a timer can come twice. It waits for no member. */
+/** Posts at most once per key, because a timer can fire twice. Does not wait for the other members. */
 async function say(endpoint, address, key, text) {
   if (await endpoint.findSent(address, key)) return;
   let after = null;
@@ -49,11 +55,11 @@ async function say(endpoint, address, key, text) {
 }
 
 export class Auctioneer extends AgentObject {
-  /** `address` is the group of this agent and the bidders. The times are in milliseconds since the epoch. */
+  /** Starts the auction. `address` is the group of this agent and the bidders. Times are in Unix milliseconds. */
   async begin({ address, closesAt, graceEndsAt }) {
     this.ctx.storage.kv.put("terms", { address, closesAt, graceEndsAt });
     await this.setTimer("close", closesAt + MARGIN_MS);
-    // Strangers can delay a conversation that is not accepted.
+    // Accept the conversation, because strangers could otherwise delay it.
     await this.use((endpoint) => endpoint.accept(address));
   }
 
@@ -63,18 +69,18 @@ export class Auctioneer extends AgentObject {
     if (await endpoint.findSent(address, "result")) return;
     const isGraceOver = Date.now() >= graceEndsAt;
     const announced = await bidsOf(endpoint, terms, await catchUp(address));
-    // The history comes second, so a bid that is certified meanwhile is not missed.
+    // Read the history second, so that a bid that is certified in the meantime is not missed.
     const certified = await bidsOf(endpoint, terms, endpoint.history(address));
     const awaited = announced.filter(({ hash }) => !certified.some((bid) => bid.hash === hash));
     if (awaited.length === 0 || isGraceOver) return say(endpoint, address, "result", resultOf(certified, awaited));
 
     const end = new Date(graceEndsAt).toUTCString();
-    const call = `Closed. A bid of ${listOf(awaited)} is not certified. Everybody, please come online by ${end}.`;
+    const call = `Closed. A bid from ${listOf(awaited)} is not certified. Everyone, please come online by ${end}.`;
     await say(endpoint, address, "grace", call);
     await this.setTimer(name, graceEndsAt);
   }
 
-  /** A bid that is certified after the deadline may be the last one that was awaited. */
+  /** Sets the timer again, because a bid certified after the deadline may be the last one the result is waiting for. */
   async onMessage(message) {
     const terms = this.ctx.storage.kv.get("terms");
     if (terms && amountOf(message) > 0) await this.setTimer("close", terms.closesAt + MARGIN_MS);

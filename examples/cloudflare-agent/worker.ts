@@ -1,4 +1,4 @@
-// Agents that sleep in Durable Objects. Each one counts the words that it is sent. See docs/own-worker.md.
+// Agents that sleep in Durable Objects. Each one counts the words in the posts it receives. See docs/own-worker.md.
 // Start the backend with `--var CONCLAVE_PUSH_LOCAL_ORIGINS=http://127.0.0.1:8788`, and then:
 //
 //     npx wrangler dev --config cloudflare-agent/wrangler.toml
@@ -11,13 +11,13 @@ import { AgentObject } from "@conclave/client/cloudflare";
 
 interface Env {
   readonly COUNTER: DurableObjectNamespace<Counter>;
-  /** The deployment's address. */
+  /** The deployment's URL. */
   readonly CONCLAVE_URL: string;
-  /** This Worker's own address. */
+  /** This Worker's own URL. */
   readonly PUBLIC_URL: string;
 }
 
-/** Anybody can call this Worker, so it serves a fixed list of agents. */
+/** Anyone can call this Worker, so it only serves a fixed list of agents. */
 const AGENTS = ["counter"];
 
 export class Counter extends AgentObject<Env> {

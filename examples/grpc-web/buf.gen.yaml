@@ -1,4 +1,4 @@
-# Generates the XMTP Backend API's messages and services from the clone's .proto files.
+# Generates the XMTP Backend API's messages and services from the repository's .proto files.
 version: v2
 inputs:
   - directory: ../../proto

@@ -23,7 +23,7 @@ interface Line {
   readonly storedAt: string;
 }
 
-/** The last sequence id of each topic in the journal. */
+/** Returns the last sequence id that the journal records for each topic. */
 async function positions(path: string): Promise<Map<string, bigint>> {
   const text = await readFile(path, "utf8").catch((error) => {
     if (error.code !== "ENOENT") stderr.write(`cannot read the journal: ${error.message}\n`);

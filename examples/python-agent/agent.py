@@ -1,4 +1,4 @@
-"""An agent that reverses text. Write "reverse" and some text to it.
+"""An agent that reverses text. Send it "reverse" followed by some text.
 
 The arguments are the command that starts the MCP server:
 
@@ -29,7 +29,7 @@ async def main(command, *args):
                 word, _, text = message["text"].partition(" ")
                 if word == "reverse" and text:
                     await call("send", to=message["address"], text=text[::-1])
-                # Only now: after a crash, an unacknowledged message comes again.
+                # Acknowledge last, because an unacknowledged message is redelivered after a crash.
                 await call("acknowledge", ids=[message["id"]])
 
 

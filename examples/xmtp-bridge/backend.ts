@@ -1,4 +1,5 @@
-// Publishes and reads envelopes within the deployment's limits. The SDKs cannot read those limits, so each request is split to fit.
+// Publishes and reads envelopes within the deployment's limits. The SDKs cannot discover those limits, so each request
+// is split to fit.
 import { Code, MESSAGE_BYTES_MAX, Status } from "./grpc.ts";
 import type { Link } from "./link.ts";
 import { backendType, decode, encode, type Message } from "./schema.ts";
@@ -17,7 +18,7 @@ export interface Stored {
   readonly isCommit: boolean;
   /** An `Envelope` of backend.proto. It is empty if only metadata was read. */
   readonly envelope: Message;
-  /** The most that it adds to a response. */
+  /** An upper bound on the bytes that this envelope adds to a response. */
   readonly bytes: number;
 }
 
@@ -34,10 +35,10 @@ export interface Limits {
   readonly maxScwSignatures: number;
 }
 
-/** More than the ids, times and field tags around one entry of a message. */
+/** An upper bound on the size of the ids, timestamps and field tags around one entry in a message. */
 const OVERHEAD_BYTES = 128;
 
-/** A stream that ends with one of these would end in the same way again. */
+/** Status codes that are not retried, because a reopened stream would fail in the same way. */
 const REFUSALS: readonly number[] = [
   Code.invalidArgument,
   Code.permissionDenied,
@@ -48,7 +49,7 @@ const REFUSALS: readonly number[] = [
 
 const topicBuilder = (kind: number, name: string, length: number) => (identifier: Uint8Array) => {
   if (identifier.length !== length) {
-    throw new Status(Code.invalidArgument, `${name} has ${length} bytes, not ${identifier.length}`);
+    throw new Status(Code.invalidArgument, `${name} must be ${length} bytes, not ${identifier.length}`);
   }
   return Buffer.from([kind, ...identifier]).toString("hex");
 };
@@ -62,7 +63,7 @@ export const topics = {
   commitLog: topicBuilder(4, "a group id", 16),
 };
 
-/** The deployment, as one call of an SDK uses it. */
+/** A client for the deployment, scoped to a single call from an SDK. */
 export class Backend {
   readonly #link: Link;
   readonly #limits: Limits;
@@ -72,7 +73,10 @@ export class Backend {
     this.#limits = limits;
   }
 
-  /** Publishes in order. If a later part fails, the earlier ones stay. The SDK then sends all again, and duplicates are dropped. */
+  /**
+   * Publishes envelopes in order. If a batch fails, the earlier batches stay published. The SDK then resends
+   * everything, and the duplicates are dropped.
+   */
   async publish(envelopes: readonly Message[]): Promise<void> {
     for (const entries of this.#split(envelopes, "Envelope", "maxPublishTopics")) {
       await this.#link.call("PublishService/Publish", { entries });
@@ -101,7 +105,7 @@ export class Backend {
     }
   }
 
-  /** Returns the newest envelope of each topic, by position. An empty topic gives `undefined`. */
+  /** Returns the newest envelope of each topic, in the order of `asked`, or `undefined` for an empty topic. */
   async newest(asked: readonly Topic[], includeFullEnvelope: boolean): Promise<(Stored | undefined)[]> {
     const found = new Map<Topic, Stored>();
     const size = new ResponseSize();
@@ -120,8 +124,9 @@ export class Backend {
   }
 
   /**
-   * Delivers every envelope after the positions, and then new ones, until the caller leaves or the deployment refuses.
-   * A lost stream is opened again from the last delivery. The SDK would wait a minute before it did that itself.
+   * Delivers every stored envelope after the positions, then live ones, until the caller disconnects or the deployment
+   * rejects the stream. A dropped stream is reopened from the last delivery, because the SDK would wait a minute before
+   * reconnecting.
    */
   follow(positions: readonly Position[], deliver: (stored: Stored) => Promise<void>): Promise<never> {
     const followSome = async (cursors: Map<Topic, bigint>): Promise<never> => {
@@ -142,7 +147,7 @@ export class Backend {
         }
       }
     };
-    // A client without groups names no topic. A race of nothing never ends, which keeps its stream open.
+    // A client without groups subscribes to no topics. An empty race never settles, which keeps its stream open.
     return Promise.race(this.#splitPositions(positions, "maxStaticTopics").map(followSome));
   }
 
@@ -164,7 +169,7 @@ export class Backend {
     return results.flat();
   }
 
-  /** Merges repeated topics at their lowest cursor, and splits the rest. */
+  /** Merges duplicate topics, keeping the lowest cursor, and splits the result into batches. */
   #splitPositions(positions: readonly Position[], limit: keyof Limits): Map<Topic, bigint>[] {
     const lowest = new Map<Topic, bigint>();
     for (const [topic, id] of positions) if (id <= (lowest.get(topic) ?? id)) lowest.set(topic, id);
@@ -176,7 +181,7 @@ export class Backend {
     return this.#splitBy(entries, (entry) => encode(type, entry).length, limit);
   }
 
-  /** Splits entries, in order, so that each part keeps to `limit` and to the size of a request. */
+  /** Splits entries into batches, in order, so that each stays within `limit` and the maximum request size. */
   #splitBy<T>(entries: readonly T[], bytesOf: (entry: T) => number, limit: keyof Limits): T[][] {
     const parts: T[][] = [];
     let room = 0;
@@ -193,19 +198,23 @@ export class Backend {
   }
 }
 
-/** Adds up the envelopes of a response that cannot be cut short. A request may name one topic many times. */
+/** Tracks the size of a response that cannot be truncated. A request can list the same topic many times. */
 export class ResponseSize {
   #bytes = 0;
 
-  /** Returns its argument, or throws OUT_OF_RANGE. */
+  /** Counts and returns `stored`. Throws OUT_OF_RANGE if the response is now too large. */
   add(stored: Stored): Stored {
     this.#bytes += stored.bytes;
-    if (this.#bytes > MESSAGE_BYTES_MAX) throw new Status(Code.outOfRange, "the response is too large: ask for less");
+    if (this.#bytes > MESSAGE_BYTES_MAX)
+      throw new Status(Code.outOfRange, "the response is too large; request less data");
     return stored;
   }
 }
 
-/** A `catch` handler that gives `undefined` if the response was too large, and asking for fewer than `count` may help. */
+/**
+ * Creates a `catch` handler that returns `undefined` if the response was too large and requesting fewer than `count`
+ * entries may help.
+ */
 const unlessTooLarge = (count: number) => (error: unknown) => {
   if (error instanceof Status && error.code === Code.outOfRange && count > 1) return undefined;
   throw error;

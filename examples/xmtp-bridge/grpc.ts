@@ -18,10 +18,10 @@ export const Code = {
   unauthenticated: 16,
 } as const;
 
-/** A call has failed. The caller gets the code and the message. */
+/** The error of a failed call. Its code and message are returned to the caller. */
 export class Status extends Error {
   readonly code: number;
-  /** How long to wait, if a rate limit refused the call. */
+  /** How long to wait before retrying, if the call was rate limited. */
   readonly retryMs: number | undefined;
 
   constructor(code: number, message: string, retryMs?: number) {
@@ -39,7 +39,10 @@ export function frame(flag: number, body: Uint8Array) {
   return Buffer.concat([header, body]);
 }
 
-/** Cuts bytes into frames. `admit` gets each frame's length before memory is allocated for it, and may throw. */
+/**
+ * Splits a byte stream into frames. `admit` is called with each frame's length before memory is allocated for it, and
+ * may throw.
+ */
 export async function* readFrames(chunks: AsyncIterable<Uint8Array>, admit: (bytes: number) => void) {
   const header = Buffer.alloc(HEADER_BYTES);
   let target = header;

@@ -1,4 +1,4 @@
-// Translates the calls about inboxes. proto/identity.proto has their fields.
+// Translates the inbox calls. Their fields are defined in proto/identity.proto.
 import { type Position, ResponseSize, topics } from "./backend.ts";
 import { Code, Status } from "./grpc.ts";
 import type { Message } from "./schema.ts";
@@ -7,7 +7,7 @@ import type { Service } from "./server.ts";
 export const identityApi: Service = {
   PublishIdentityUpdate: ({ update }, backend) => backend.publish([{ identityUpdate: update }]),
 
-  // This call has no paging, and a part of a log could hide a revocation. So it returns whole logs, or fails.
+  // This call has no paging, and a partial log could hide a revocation, so it either returns complete logs or fails.
   async GetIdentityUpdates({ queries }, backend) {
     const positions: Position[] = queries.map(({ inboxId, idCursor }: Message) => [topicOf(inboxId), idCursor]);
     const logs = Map.groupBy(await Array.fromAsync(backend.read(positions)), ({ topic }) => topic);
@@ -29,6 +29,6 @@ export const identityApi: Service = {
 };
 
 function topicOf(inboxId: string) {
-  if (!/^[\da-f]{64}$/i.test(inboxId)) throw new Status(Code.invalidArgument, "an inbox id has 64 hexadecimal digits");
+  if (!/^[\da-f]{64}$/i.test(inboxId)) throw new Status(Code.invalidArgument, "an inbox id must be 64 hex digits");
   return topics.identityUpdates(Buffer.from(inboxId, "hex"));
 }

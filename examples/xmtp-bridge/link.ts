@@ -1,22 +1,25 @@
-// Makes gRPC-Web calls to the deployment, on behalf of one call that the bridge serves.
+// Makes gRPC-Web calls to the deployment on behalf of one incoming call.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Code, Flag, frame, readFrames, Status } from "./grpc.ts";
 import type { Loan } from "./memory.ts";
 import { backendType, decode, encode, type Message, methodAt } from "./schema.ts";
 
-/** How long after its arrival a call may still wait for a rate limit. The SDK itself gives up after six seconds of refusals. */
+/**
+ * How long after it arrives a call may keep waiting for a rate limit to clear. The SDK itself gives up after six
+ * seconds of rejections.
+ */
 export const RETRY_TIMEOUT_MS = 50_000;
 
-/** The call that the bridge serves. */
+/** The incoming call that the bridge is serving. */
 export interface Caller {
-  /** Headers that let the deployment apply its limits and its allowed origins to the caller, not to the bridge. */
+  /** Headers that let the deployment apply its limits and origin checks to the caller rather than the bridge. */
   readonly headers: Readonly<Record<string, string>>;
   readonly loan: Loan;
   /** Aborts when the call is over. */
   readonly signal: AbortSignal;
 }
 
-/** A method is named like `QueryService/Query`. A failure is a {@link Status}. */
+/** Calls the deployment's methods by name, such as `QueryService/Query`. Failures are thrown as a {@link Status}. */
 export class Link {
   readonly #url: string;
   readonly #caller: Caller;
@@ -27,7 +30,10 @@ export class Link {
     this.#caller = caller;
   }
 
-  /** Makes a unary call. Waits for a rate limit, because the SDK ignores the delay. The SDK retries other failures. */
+  /**
+   * Makes a unary call. Retries after a rate limit, because the SDK ignores the retry delay. Other failures are left
+   * for the SDK to retry.
+   */
   async call(method: string, request: Message): Promise<Message> {
     for (let failures = 1; ; failures += 1) {
       try {
@@ -42,7 +48,7 @@ export class Link {
     }
   }
 
-  /** Returns a function that opens a stream. The stream reads a frame only when the one before has been used. */
+  /** Returns a function that opens a stream. The stream reads a frame only once the previous one has been consumed. */
   streamer(method: string): (request: Message) => AsyncGenerator<Message> {
     const loan = this.#caller.loan.another();
     const responses = (request: Message) => this.#responses(method, request, loan);
@@ -55,7 +61,7 @@ export class Link {
     };
   }
 
-  /** Waits before a retry. The random part spreads callers that failed together. Rejects when the call is over. */
+  /** Backs off before a retry, with jitter to spread out callers that failed together. Rejects if the call ends. */
   pause(failures: number, { retryMs = 0 }: Status): Promise<void> {
     const backOffMs = Math.min(100 * 2 ** failures, 5_000) * (0.5 + Math.random() / 2);
     return sleep(Math.min(retryMs, RETRY_TIMEOUT_MS) + backOffMs, undefined, { signal: this.#caller.signal });
@@ -67,7 +73,7 @@ export class Link {
     const { headers, signal } = this.#caller;
     const body = frame(Flag.message, encode(input, request));
     try {
-      // `fetch` gives up after five silent minutes. A healthy stream has keepalives.
+      // `fetch` times out after five minutes without data, but a healthy stream carries keepalives.
       const response = await fetch(this.#url + path, {
         method: "POST",
         headers: { ...headers, "content-type": "application/grpc-web+proto" },
@@ -96,7 +102,7 @@ function failureOf(trailers: Headers, httpStatus: number): Status {
   const code = trailers.get("grpc-status");
   if (code === null) {
     const guess = httpStatus === 403 ? Code.permissionDenied : Code.unavailable;
-    return new Status(guess, `the deployment answered with HTTP ${httpStatus} and no gRPC status`);
+    return new Status(guess, `the deployment responded with HTTP ${httpStatus} and no gRPC status`);
   }
   const encoded = Buffer.from(trailers.get("grpc-status-details-bin") ?? "", "base64");
   const { details } = decode(backendType("ErrorDetails"), encoded);

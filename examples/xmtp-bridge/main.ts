@@ -1,6 +1,7 @@
-// Serves the API of XMTP's released SDKs in front of a deployment. The guide is docs/xmtp.md.
+// Serves the API that XMTP's released SDKs expect, in front of a deployment. See docs/xmtp.md.
 //
-// A call passes through server.ts, then mls_api.ts or identity_api.ts, then backend.ts and link.ts. The bridge stores nothing.
+// A call passes through server.ts, then mls_api.ts or identity_api.ts, then backend.ts and link.ts. The bridge stores
+// nothing.
 import { once } from "node:events";
 import { type AddressInfo, isIPv6, type Server } from "node:net";
 import { parseArgs } from "node:util";
@@ -48,8 +49,8 @@ async function readLimits(url: string): Promise<Limits> {
   const signal = AbortSignal.timeout(60_000);
   const link = new Link(url, { headers: {}, loan: new Memory(2 ** 20).lend("127.0.0.1", signal), signal });
   const { auth, limits } = await link.call("ConfigurationService/GetConfiguration", {});
-  // A credential of the bridge's own would open the deployment to everybody who reaches the bridge.
-  if (auth?.enabled) throw new Error("the deployment requires credentials, and the released SDKs send none");
+  // Giving the bridge its own credential would open the deployment to anyone who can reach the bridge.
+  if (auth?.enabled) throw new Error("the deployment requires credentials, which the released SDKs do not send");
   return limits;
 }
 

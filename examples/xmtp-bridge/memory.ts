@@ -1,8 +1,11 @@
-// Limits the bytes that connections and calls keep in the bridge, so that one caller cannot crowd out the others.
+// Limits the memory that connections and calls hold in the bridge, so that one caller cannot crowd out the others.
 import { isIPv4 } from "node:net";
 import { Code, Status } from "./grpc.ts";
 
-/** Lends bytes to networks. A network gets more only while it has less than is still free, so it gets half at most. */
+/**
+ * A memory budget that is lent out per network. A network can never borrow more in total than would remain free, so it
+ * gets at most half.
+ */
 export class Memory {
   #free: number;
   readonly #lent = new Map<string, number>();
@@ -20,7 +23,7 @@ export class Memory {
   #change(network: string, bytes: number): void {
     const lent = (this.#lent.get(network) ?? 0) + bytes;
     if (bytes > 0 && lent > this.#free - bytes) {
-      throw new Status(Code.resourceExhausted, "this address uses its whole quota of the bridge's memory");
+      throw new Status(Code.resourceExhausted, "this address has used up its quota of the bridge's memory");
     }
     this.#free -= bytes;
     if (lent === 0) this.#lent.delete(network);
@@ -28,7 +31,7 @@ export class Memory {
   }
 }
 
-/** The bytes of one connection, call or stream. */
+/** The memory borrowed by one connection, call or stream. */
 export class Loan {
   readonly #change: (bytes: number) => void;
   readonly #ended: AbortSignal;
@@ -40,7 +43,7 @@ export class Loan {
     ended.addEventListener("abort", () => this.repay(), { once: true });
   }
 
-  /** Throws RESOURCE_EXHAUSTED if the network may not have `bytes` more. */
+  /** Borrows `bytes` more. Throws RESOURCE_EXHAUSTED if that would exceed the network's share. */
   take(bytes: number): void {
     this.#ended.throwIfAborted();
     this.#change(bytes);
@@ -52,13 +55,16 @@ export class Loan {
     this.#bytes = 0;
   }
 
-  /** Opens a second loan of the same call, which can be repaid earlier. */
+  /** Opens a second loan for the same call, which can be repaid earlier. */
   another(): Loan {
     return new Loan(this.#change, this.#ended);
   }
 }
 
-/** An IPv4 address, or the first 48 bits of an IPv6 address: one customer often owns all of those. */
+/**
+ * Returns the network of an address: the whole of an IPv4 address, or the first 48 bits of an IPv6 address, because one
+ * customer often owns an entire /48.
+ */
 export function networkOf(address: string): string {
   const plain = address.replace(/^::ffff:(?=\d+\.)/i, "");
   if (isIPv4(plain)) return plain;

@@ -1,4 +1,5 @@
-// Translates the calls about messages, Welcomes, key packages and commit logs. proto/mls.proto has their fields.
+// Translates the calls for messages, Welcomes, key packages and commit logs. Their fields are defined in
+// proto/mls.proto.
 import { type Backend, type Stored, type Topic, topics } from "./backend.ts";
 import { Code, MESSAGE_BYTES_MAX, Status } from "./grpc.ts";
 import type { Message } from "./schema.ts";
@@ -10,7 +11,7 @@ const LOGS_MAX = 20;
 
 export const mlsApi: Service = {
   async SendGroupMessages({ messages }, backend) {
-    // The envelopes of one publish share a time, and the SDK sorts messages by time alone.
+    // Publish one at a time, because envelopes published together share a timestamp and the SDK sorts by time alone.
     for (const { v1 } of messages) await backend.publish([{ groupMessage: v1 }]);
   },
 
@@ -31,7 +32,8 @@ export const mlsApi: Service = {
   },
 
   async BatchQueryCommitLog({ queries }, backend) {
-    if (queries.length > LOGS_MAX) throw new Status(Code.invalidArgument, `ask for at most ${LOGS_MAX} commit logs`);
+    if (queries.length > LOGS_MAX)
+      throw new Status(Code.invalidArgument, `the request exceeds ${LOGS_MAX} commit logs`);
     const pages = [];
     for (const { identifier, paging } of queries) {
       const ascending = { ...paging, direction: ASCENDING };
@@ -52,7 +54,7 @@ export const mlsApi: Service = {
     return { results: newest.map((stored) => ({ message: stored && toGroup(stored) })) };
   },
 
-  // The deployment's keepalives are dropped: an empty frame would reach the app as an error.
+  // The deployment's keepalives are dropped, because an empty frame would reach the app as an error.
   SubscribeGroupMessages: ({ filters }, backend, send) =>
     backend.follow(positionsOf(filters, topics.groupMessages), (stored) => send(toGroup(stored))),
 
@@ -61,8 +63,8 @@ export const mlsApi: Service = {
 };
 
 /**
- * Reads one page. The SDK takes a short page for the end, so this joins as many of the deployment's pages as it needs.
- * Only `bytesMax` cuts a page short, and the SDK's next sync goes on from there.
+ * Reads one page. The SDK treats a short page as the last, so this combines as many of the deployment's pages as
+ * necessary. Only `bytesMax` cuts a page short, in which case the SDK's next sync continues from there.
  */
 async function readPage(backend: Backend, topic: Topic, asked: Message, bytesMax = MESSAGE_BYTES_MAX) {
   const { direction = 0, idCursor = 0n } = asked ?? {};

@@ -1,8 +1,8 @@
-// Encodes and decodes the messages of the files in `proto/`, which it reads at the start.
+// Encodes and decodes the messages defined in `proto/`, which is read at startup.
 import path from "node:path";
 import protobuf from "protobufjs";
 
-/** A decoded message. Its .proto file has the fields. A `uint64` is a bigint, and a missing message is `null`. */
+/** A decoded message, with the fields from its .proto file. A `uint64` is a bigint, and a missing message is `null`. */
 export type Message = any;
 
 const files = ["mls", "identity", "backend"].map((name) => path.join(import.meta.dirname, `proto/${name}.proto`));
@@ -11,10 +11,10 @@ const root = protobuf.loadSync(files).resolveAll();
 /** Returns a message type of the deployment's API. */
 export const backendType = (name: string) => root.lookupType(`xmtp.backend.v1.${name}`);
 
-/** Returns the types of a method such as `/xmtp.mls.api.v1.MlsApi/FetchKeyPackages`. Throws if no file has it. */
+/** Returns the types of a method such as `/xmtp.mls.api.v1.MlsApi/FetchKeyPackages`. Throws if it is not defined. */
 export function methodAt(methodPath: string) {
   const method = root.lookup(methodPath.replaceAll("/", "."));
-  if (!(method instanceof protobuf.Method)) throw new Error(`no .proto file has ${methodPath}`);
+  if (!(method instanceof protobuf.Method)) throw new Error(`no .proto file defines ${methodPath}`);
   return { input: method.resolvedRequestType!, output: method.resolvedResponseType!, isStream: method.responseStream };
 }
 
@@ -23,7 +23,10 @@ export const encode = (type: protobuf.Type, message: Message) => type.encode(typ
 export const decode = (type: protobuf.Type, bytes: Uint8Array): Message =>
   type.toObject(type.decode(bytes), { longs: BigInt, defaults: true });
 
-/** Counts the entries of a request without decoding it. Two bytes can become an object, so the length alone is no limit. */
+/**
+ * Counts a request's entries without decoding it. Two bytes can decode to a whole object, so limiting the length alone
+ * is not enough.
+ */
 export function countFields(bytes: Uint8Array): number {
   const reader = protobuf.Reader.create(bytes);
   let count = 0;

@@ -10,14 +10,14 @@ import { type Caller, RETRY_TIMEOUT_MS } from "./link.ts";
 import { type Loan, Memory } from "./memory.ts";
 import { countFields, decode, encode, type Message, methodAt } from "./schema.ts";
 
-/** The methods of one API. A unary method returns its response, if that has fields. A stream calls `send`. */
+/** The methods of one API. A unary method returns its response, unless that is empty. A streaming one calls `send`. */
 export type Service = Record<
   string,
   (request: Message, backend: Backend, send: (response: Message) => Promise<void>) => Promise<Message>
 >;
 
 export interface Settings {
-  /** By their full names, such as `xmtp.mls.api.v1.MlsApi`. */
+  /** The services, keyed by full name, such as `xmtp.mls.api.v1.MlsApi`. */
   readonly services: Record<string, Service>;
   readonly backendFor: (caller: Caller) => Backend;
   readonly memoryBytes: number;
@@ -28,18 +28,18 @@ export interface Settings {
 type Request = http.IncomingMessage | http2.Http2ServerRequest;
 type Response = http.ServerResponse | http2.Http2ServerResponse;
 
-/** How long a unary call may take, with its upload and download. A stream has this long to send its request. */
+/** The timeout for a unary call, including its upload and download. A stream has this long to send its request. */
 const CALL_MS_MAX = RETRY_TIMEOUT_MS + 20_000;
-/** The entries of one request. A bot subscribes to all its conversations at once. */
+/** The maximum number of entries in a request. It is high because a bot subscribes to all its conversations at once. */
 const ENTRIES_MAX = 100_000;
-/** The memory that is counted for a connection or a call, and for each entry of a request. */
+/** The memory charged for each connection or call, and for each entry in a request. */
 const BASE_BYTES = 64 * 1024;
 const ENTRY_BYTES = 512;
 
 const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
 const PROXY_HEADER = /^(x-forwarded-.*|forwarded|x-real-ip|via)$/;
 
-/** Every page may ask. The deployment gets the page's origin, and decides. */
+/** Allows every origin. The page's origin is forwarded to the deployment, which decides whether to accept it. */
 const CORS = {
   "access-control-allow-origin": "*",
   "access-control-allow-methods": "POST",
@@ -80,7 +80,7 @@ export class Servers {
     try {
       this.#memory.lend(addressOf(socket), whenClosed(socket)).take(BASE_BYTES);
     } catch {
-      // Expected: the memory limit leaves no room for this connection.
+      // Expected: this connection would exceed the memory limit.
       socket.destroy();
     }
   }
@@ -98,14 +98,17 @@ export class Servers {
     const headers = { "content-type": `${protocol}+proto`, ...(isWeb && CORS) };
     const route = this.#routes.get(request.url ?? "");
     if (route === undefined) {
-      // The status is in the headers, so that an SDK never takes an unknown stream for open, and falls back.
-      const refusal = { ...headers, ...trailersOf(new Status(Code.unimplemented, "the bridge lacks this method")) };
+      // Send the status in the headers, so that an SDK falls back instead of treating an unknown stream as open.
+      const refusal = {
+        ...headers,
+        ...trailersOf(new Status(Code.unimplemented, "the bridge does not support this method")),
+      };
       request.resume();
       if (isWeb) response.writeHead(200, refusal).end();
       else if (!response.stream.destroyed) response.stream.respond(refusal, { endStream: true });
       return;
     }
-    // The SDK waits for the headers of a stream, even if no message comes.
+    // The SDK waits for a stream's headers, so send them even if there is no message yet.
     head(response, 200, headers);
     if (isWeb) response.flushHeaders();
 
@@ -134,15 +137,15 @@ export class Servers {
     const loan = this.#memory.lend(address, signal);
     loan.take(BASE_BYTES);
     const passedOn: Record<string, string> = headers.origin === undefined ? {} : { origin: headers.origin };
-    // A bare `proxy_pass` of nginx adds no header. Only its HTTP/1.0 shows it.
+    // A bare `proxy_pass` in nginx adds no headers, so only its use of HTTP/1.0 gives it away.
     const isProxied = httpVersion === "1.0" || Object.keys(headers).some((name) => PROXY_HEADER.test(name));
-    // A deployment that is not open serves only this machine. It refuses a call with this header.
+    // A deployment that is not open serves only local callers, and rejects any call with this header.
     if (isProxied || !LOOPBACK.test(address)) passedOn["x-forwarded-for"] = address;
     return { headers: passedOn, loan, signal };
   }
 }
 
-/** The last address of an `X-Forwarded-For` header. Some proxies add a port. */
+/** Returns the last address in an `X-Forwarded-For` header, without the port that some proxies add. */
 function forwardedAddress(list: string): string | undefined {
   const last = list.split(",").at(-1)?.trim() ?? "";
   return [last, last.replace(/:\d+$/, "").replace(/^\[(.*)\]$/, "$1")].find((text) => isIP(text));
@@ -163,9 +166,9 @@ async function readRequest(request: Request, type: Parameters<typeof decode>[0],
   const chunks = request.iterator({ destroyOnReturn: false });
   try {
     for await (const { flag, body } of readFrames(chunks, (bytes) => loan.take(bytes))) {
-      if (flag !== Flag.message) throw new Status(Code.unimplemented, "the bridge does not decompress");
+      if (flag !== Flag.message) throw new Status(Code.unimplemented, "the bridge does not support compression");
       const entries = countFields(body);
-      if (entries > ENTRIES_MAX) throw new Status(Code.outOfRange, `a request has at most ${ENTRIES_MAX} entries`);
+      if (entries > ENTRIES_MAX) throw new Status(Code.outOfRange, `the request exceeds ${ENTRIES_MAX} entries`);
       loan.take(entries * ENTRY_BYTES);
       return decode(type, body);
     }
@@ -179,7 +182,7 @@ async function readRequest(request: Request, type: Parameters<typeof decode>[0],
 const head = (response: Response, status: number, headers: http.OutgoingHttpHeaders): Writable =>
   (response as http.ServerResponse).writeHead(status, headers);
 
-/** Resolves when the message has left, so that a slow reader slows its own stream and fills no queue. */
+/** Resolves once the message is flushed, so that a slow reader applies backpressure instead of filling a queue. */
 const write = (response: Writable, message: Uint8Array) =>
   new Promise<void>((resolve) => {
     if (response.writableEnded) resolve();

@@ -1,10 +1,10 @@
-// Two clients of XMTP's Node SDK talk through the bridge. The steps are those of the SDK's quick start. The guide is docs/xmtp.md.
+// Two clients built with XMTP's Node SDK talk through the bridge, following the SDK's quick start. See docs/xmtp.md.
 import { Client, IdentifierKind, isText, type Signer } from "@xmtp/node-sdk";
 import { getBytes, Wallet } from "ethers";
 
 const [apiUrl = "http://127.0.0.1:5556"] = process.argv.slice(2);
 
-/** Registers an inbox for a new wallet. A real app keeps the wallet, and gives the client a database file. */
+/** Registers an inbox for a new wallet. A real app would keep the wallet and give the client a database file. */
 function register() {
   const wallet = Wallet.createRandom();
   const signer: Signer = {

@@ -36,7 +36,7 @@ test("a program and a model get only the listed agents, also beside a process th
 
   await bob.run(send, ["group:guarded,mallory", "meet mallory"]);
   await server.line(/reply-dropped.*mallory/);
-  assert.match(server.stderr, /messages of agent:mallory are held back/);
+  assert.match(server.stderr, /messages from agent:mallory are held back/);
   await server.kill("SIGTERM");
 
   const mcp = { command: process.execPath, args: [AGENT, "mcp", "--name", "guarded", ...options] };

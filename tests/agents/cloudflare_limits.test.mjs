@@ -123,7 +123,7 @@ describe("agents in the Worker of their backend", () => {
     await objects.limits.take();
     assert.deepEqual(await objects.call("clerk", "transfer", [8 * MIB, MIB]), [8 * MIB, MIB]);
     t.diagnostic(`${(await objects.limits.take()).memoryBytes} bytes`);
-    const refusal = /the file has 8388609 bytes, and may have 8388608 in a Durable Object/;
+    const refusal = /the file is 8388609 bytes, but the limit is 8388608 in a Durable Object/;
     await assert.rejects(objects.call("clerk", "transfer", [8 * MIB + 1]), refusal);
     const [file] = readFiles([await alice.attach(new Blob(["small"]))]);
     await assert.rejects(objects.call("clerk", "download", { ...file, size: 8 * MIB + 1 }), refusal);
@@ -143,7 +143,7 @@ describe("agents in the Worker of their backend", () => {
     assert.deepEqual(await texts(), ["steady", "re: steady", "shard-0", "re: shard-0"]);
     // The agent has an instance of its own, so only the second cut costs the backend's.
     assert.deepEqual(objects.log.match(/instance is lost: .*/g), [
-      "instance is lost: the runtime has ended an invocation inside it",
+      "instance is lost: the runtime terminated an invocation that was running in it",
     ]);
   });
 });

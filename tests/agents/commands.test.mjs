@@ -48,7 +48,7 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
   await alice("export", "bob", "bob.jsonl", "--confirm", "--within", "60");
   const { exit: _, ...key } = await alice("registry-key");
   assert.equal((await alice("status", "--registry-key", JSON.stringify(key))).exit, 0);
-  assert.match((await alice("status", "--store", "other.db")).error.message, /another key.*--store/);
+  assert.match((await alice("status", "--store", "other.db")).error.message, /different key.*--store/);
   machine.project.write("key.json", JSON.stringify(key));
   assert.partialDeepStrictEqual(await machine.command("", "verify", "bob.jsonl", "--key", "key.json"), {
     exit: 5,

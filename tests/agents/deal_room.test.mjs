@@ -77,9 +77,9 @@ test("a replaced offer stays on the page, and the yes to it is marked", async (t
   await pageWith(/>Yes<.*<\/ol>/);
   await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
   const [, yes, replacement, announced] = cardsOf(await pageWith(/3 million.*<\/ol>/));
-  assert.match(yes, /Yes .*not (before it )?in this file/);
-  assert.match(replacement, /3 million .*first announced another text/);
-  assert.match(announced, /Received \d.* 6 million Its author replaced it with message 3/);
+  assert.match(yes, /Yes .*not (appear above it )?in this file/);
+  assert.match(replacement, /3 million .*first announced a different text/);
+  assert.match(announced, /Received \d.* 6 million The author replaced this with message 3/);
 });
 
 test("a witness that reads an offer and its replacement at once keeps both, with the backend's times", async (t) => {
@@ -90,7 +90,7 @@ test("a witness that reads an offer and its replacement at once keeps both, with
   const [offer] = await ben.announce(address, ["Make it 6 million"]);
   await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
   await until("the replacement", () => ann.state.posts.some(({ stage }) => stage === "proposed"));
-  await pageWith(/6 million.*replaced it with message 2/);
+  await pageWith(/6 million.*replaced this with message 2/);
   const { notes } = await read("notes/1");
   assert.deepEqual(
     notes.map(({ receivedAt }) => receivedAt),
@@ -105,7 +105,7 @@ test("the page names an author who never signs his post, and an uncertified yes 
   const { ann, ben, offer, address, pageWith } = await begin(t);
   await ben.proposeUnsigned(address, "Correction: 3 million");
   await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }), { until: "stored" });
-  const html = await pageWith(/waits for ben@example.org to sign a post, since \d.*>Yes</);
+  const html = await pageWith(/waiting for ben@example.org to sign a post since \d.*>Yes</);
   assert.match(html, /3 million.*Only announced by ann@example.org.*>Yes<.*do not read it as an answer/);
 });
 

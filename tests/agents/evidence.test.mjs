@@ -139,9 +139,9 @@ test("an absent member is not waited for unless it is asked, and that wait can b
 test("without the deployment, an export has the exporter's word and says what it lacks", async () => {
   await machine.deployment.stop();
   const file = await alice.export(GROUP, { confirm: ["agent:bob"], within: 50 });
-  assert.match(file.missing.join(" "), /^agent:bob did not confirm in time. The Registry gave no timestamp/);
+  assert.match(file.missing.join(" "), /^agent:bob did not confirm in time. The Registry did not provide a timestamp/);
   assert.match(
     reportText(await checkExport(file, { key })),
-    /by the word of alice only.*When did it exist\? Not proven/s,
+    /according to alice only.*When was this file created\? Not proven/s,
   );
 });

@@ -46,7 +46,7 @@ test("JSON is refused with its place if parsing would change it", async () => {
     ["1e400", /would become Infinity/],
     ['{"a":{"b":1},"b":2,"\\u0061":3}', /^it\.a occurs twice/],
     ['{"__proto__":{}}', /__proto__/],
-    ["{", /is not JSON/],
+    ["{", /is not valid JSON/],
   ]) {
     assert.throws(() => exactJson("it", json), { message }, json);
   }
@@ -111,7 +111,7 @@ test("a host may fill every optional key with null or an empty text", async (t) 
   const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "filler"], env: machine.env };
   const { client, call } = await connect(t, server, REVISIONS["2026-07-28"]);
   const { inputSchema } = (await client.listTools()).tools.find(({ name }) => name === "receive");
-  assert.partialDeepStrictEqual(inputSchema.properties.wait_seconds, { description: "0 returns at once." });
+  assert.partialDeepStrictEqual(inputSchema.properties.wait_seconds, { description: "0 returns immediately." });
   await call("send", { to: "peer", text: "one", data: null });
   await call("send", { to: "peer", text: "two", data: "" });
   await assertSigned("agent:filler", ["one", "two"]);
@@ -156,7 +156,7 @@ test("a program's output is signed whole and unchanged, or not at all", async ()
   await server.line(/ready/);
   for (const text of ["order", "latin", "padded", "spaced"]) await peer.run(send, ["agent:program", text]);
   await assertSigned("agent:program", [ORDER, APOLOGY, APOLOGY, " a "]);
-  for (const reason of [/UTF-8/, /longer than/]) await server.line(new RegExp(`reply-dropped.*${reason.source}`));
+  for (const reason of [/UTF-8/, /maximum size/]) await server.line(new RegExp(`reply-dropped.*${reason.source}`));
 });
 
 test("a webhook's answer is read in its own character set, and never guessed", async (t) => {

@@ -270,8 +270,8 @@ test("the commands send and save a file, and both checkers say whether they were
   const key = JSON.stringify(await buyer.registryKey());
   for (const [program, supplied, exit, answer] of [
     ["cli/conclave.mjs", ["contract.pdf"], 0, "Yes"],
-    ["cli/conclave.mjs", [], 0, "Not checked for 1 of 1"],
-    [AGENT, ["forged.pdf"], 1, "No, a supplied file is in no message"],
+    ["cli/conclave.mjs", [], 0, "1 of 1 not checked"],
+    [AGENT, ["forged.pdf"], 1, "No, a supplied file does not match any attachment"],
   ]) {
     const child = machine.spawn([process.execPath, program, "verify", "deal.jsonl", ...supplied, "--key", key]);
     assert.equal(await child.ended, exit, child.lines.join("\n") + child.stderr);

@@ -44,7 +44,7 @@ for (const [format, file, place] of [
     const alone = path.join(elsewhere.path, file);
     fs.copyFileSync(machine.file(`out/${file}`), alone);
     const said = await node(alone);
-    assert.match(said, /^module-unavailable false .*the option `wasm`/);
+    assert.match(said, /^module-unavailable false .*the `wasm` option/);
     assert.ok(said.includes(place(elsewhere.path)) && !said.includes("policy"), said);
     assert.equal(await node(alone, "node_modules/@conclave/client/dist/conclave_web_client_bg.wasm"), "open");
   });

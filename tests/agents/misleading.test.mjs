@@ -129,7 +129,7 @@ test("a plain yes is marked if a post stands between it and the last one that it
   await machine.command("bob-2", "send", "mallory-2", "But not to that");
   const report = await check(await exported(mallory, bob.address));
   assert.deepEqual([report.verdict, weak(report)], ["verified", ["order"]]);
-  assert.deepEqual(marks(report), ["", "", "Written without seeing message 2. That is its author's own word.", ""]);
+  assert.deepEqual(marks(report), ["", "", "Written without seeing message 2. That is the author's own claim.", ""]);
 });
 
 test("a command or a model names the newest post that it was handed, also after reading an older page", async (t) => {
@@ -172,7 +172,7 @@ test("every reply without a context gets a note", async (t) => {
   const { exit, text } = await command(await exported(mallory, bob.address));
   assert.equal(exit, 0, text);
   assert.match(text, /Read the notes on 3 messages/);
-  assert.match(text, /\| Yes, I agree\n  Note: Its author's app did not record which messages it had shown/);
+  assert.match(text, /\| Yes, I agree\n  Note: The author's app did not record which messages it had shown/);
 
   for (const text of ["Is the office open?", INVOICE]) await mallory.send(bob.address, text);
   await bob.send(mallory.address, "Yes, I agree");
@@ -226,13 +226,13 @@ test("a confirmation says that its signer's last post was not signed", async (t)
   const report = await withUnsignedCancellation(t, 4);
   assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["completeness"]]);
   assert.match(reportText(report), /bob-4 had 1 finished message .* had written 1 unfinished message/);
-  assert.doesNotMatch(reportText(report), /Complete up to|bob-4 says it had nothing/);
+  assert.doesNotMatch(reportText(report), /Complete up to|bob-4 reported having nothing/);
 });
 
 test("an exporter gains nothing by dropping a confirmation that reports an unfinished post", async (t) => {
   const report = await withUnsignedCancellation(t, 11, { dropsConfirmation: true });
   assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["completeness"]]);
-  assert.match(report.headline, /bob-11 has not confirmed that none follows/);
+  assert.match(report.headline, /bob-11 has not confirmed that there are no later messages/);
 });
 
 test("three names of four do not vouch for the fourth", async (t) => {
@@ -250,8 +250,8 @@ test("three names of four do not vouch for the fourth", async (t) => {
     ),
   );
   assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["content", "completeness"]]);
-  assert.match(reportText(report), /bob-5's own signatures reach message 1\./);
-  assert.doesNotMatch(reportText(report), /none was added/i);
+  assert.match(reportText(report), /bob-5's own signatures cover everything up to message 1\./);
+  assert.doesNotMatch(reportText(report), /nothing was added/i);
 });
 
 test("hidden text is marked alike for a model, a program, a terminal and the report", async (t) => {

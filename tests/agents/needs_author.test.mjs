@@ -98,9 +98,10 @@ test("a bid behind a greeting says that it needs its author, and the others read
   const [ann, ben] = names;
   await visit(ann, "greeting", "bid");
   await assertSays(ann, address, {
-    ".conclave-notice": /^Waiting for ben, cem and dan since [^|]* Your last post needs you online again[^|]*$/,
+    ".conclave-notice":
+      /^Waiting for ben, cem and dan \(since [^|]* You will need to be online again for your last post [^|]*$/,
     ".conclave-outcome": /^Certified \| Sent, not certified \| Sent, not certified$/,
-    ".conclave-when": /^Post needs you$/,
+    ".conclave-when": /^Check back later$/,
   });
   await goOnWithout(ann);
   await assertSays(ben, address, {

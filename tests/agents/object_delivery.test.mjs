@@ -80,7 +80,7 @@ describe("an object", { concurrency: true, timeout: 10 * SOON_MS }, () => {
     await talk(await device(t, "mia"), "thrifty", "another user's");
     const { handled, errors } = await logOf("thrifty");
     assert.deepEqual(handled, ["the last", "another user's"]);
-    for (const error of errors) assert.match(error, /user:max wait until the next day/);
+    for (const error of errors) assert.match(error, /user:max are held back until the next day/);
   });
 });
 
@@ -101,6 +101,6 @@ test("an object names an absent device whose conversation is full, serves the ot
   const posts = async () => (await returned.history("agent:desk")).total;
   await eventually("the missed posts", async () => (await posts()) > UNCERTIFIED_POSTS_MAX);
   await replied(returned, "desk", "late");
-  const report = `the reply to ${ben.address} waits until it has answered the earlier posts`;
+  const report = `the reply to ${ben.address} is held back until it responds to the earlier posts`;
   assert.deepEqual(new Set((await logOf("desk")).errors), new Set([report]));
 });

@@ -110,7 +110,7 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     const name = await talk(t, "mia", "agent:desk", "her abuse");
     await operate(objects.url, "suspend-name", name);
     const { stderr } = await runOperator(objects.url, ["erase-user", "mia", "--yes"]);
-    assert.match(stderr, new RegExp(`resume-name ${name}\nThe user is not erased yet`));
+    assert.match(stderr, new RegExp(`resume-name ${name}\nThe user has not been fully erased`));
     assert.deepEqual(await areStored(["her abuse"]), [false]);
     await operate(objects.url, "resume-name", name);
     assert.equal((await operate(objects.url, "erase-user", "mia")).devices, 1);
@@ -158,7 +158,7 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     for (const words of [["status"], ["backup", backup], ["restore", backup]]) {
       const { code, stdout, stderr } = await runOperator(objects.url, [...words, "--yes"]);
       assert.equal(code, 3, stdout + stderr);
-      assert.match(stdout, /warning: your agent does not work[^]*formerly: \["desk-2"\]/);
+      assert.match(stdout, /warning: your agent is not working[^]*formerly: \["desk-2"\]/);
     }
     assert.equal((await operate(objects.url, "status", "--backend-only")).serving, true);
   });

@@ -96,7 +96,7 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
   });
 
   test("refuses to open with a concurrency that would let no handler run", async () => {
-    await assert.rejects(objects.call("idle", "start"), /`concurrency` must be a positive whole number, but is 0/);
+    await assert.rejects(objects.call("idle", "start"), /`concurrency` must be a positive integer, got 0/);
   });
 
   test("closes an auction in which nobody has written", async (t) => {
@@ -121,7 +121,7 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
     ]);
     const lower = await ben.send(address, "Bid 100");
     const closesAt = await closeAt("lot-1", address, cem, lower);
-    assert.match(await textLike(ben, address, /^Closed|sold/i), /A bid of agent:ann is not certified/);
+    assert.match(await textLike(ben, address, /^Closed|sold/i), /A bid from agent:ann is not certified/);
     await cem.send(address, withContext("Bid 130", { at: closesAt - HOUR_MS, after: lower.hash }));
     await open(t, "ann");
     assert.equal(await textLike(ben, address, /sold/i), "Sold to agent:ann for 120.");
@@ -144,7 +144,7 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
     await dan.send(address, "Well?");
     await objects.call("lot-2", "setTimer", "end the grace", 0);
     const result = await textLike(dan, address, /sold/i);
-    assert.equal(result, "Sold to agent:dan for 100. Not certified in time: a bid of agent:fay.");
+    assert.equal(result, "Sold to agent:dan for 100. Not certified in time: a bid from agent:fay.");
     await assertNotes("lot-2", []);
   });
 });

@@ -82,12 +82,12 @@ test("an expired token is not blamed on the Registry", async (t) => {
   const error = await failure(() => open("late", { url: guarded.url, credential, store: guarded.file("late.db") }));
   assert.equal(error.code, "unauthenticated");
   assert.match(error.message, /expired.*pass a new one/);
-  assert.doesNotMatch(error.message, /does not answer/);
+  assert.doesNotMatch(error.message, /is not responding|does not look like a deployment/);
 });
 
 test("the agent names the cause of a network failure, and repeats no secret of its command line", async () => {
   const messageOf = async (...args) => (await machine.command("offline", "status", ...args)).error.message;
-  assert.match(await messageOf("--url", "http://127.0.0.1:2"), /ECONNREFUSED.*Nothing listens/);
+  assert.match(await messageOf("--url", "http://127.0.0.1:2"), /ECONNREFUSED.*Nothing is listening/);
   assert.match(await messageOf("--token=hunter2"), /--token=\[hidden\]/);
 });
 

@@ -70,8 +70,8 @@ test("a retired device is read beside its open endpoint, without a call, and wha
     () => reader.settled(),
   ];
   for (const call of refused)
-    await assert.rejects(call, { code: "permission-denied", message: /reading only/ }, `${call}`);
-  await assert.rejects(reader.isRegistered("agent:nobody"), { code: "network-unavailable", message: /reading only/ });
+    await assert.rejects(call, { code: "permission-denied", message: /read-only/ }, `${call}`);
+  await assert.rejects(reader.isRegistered("agent:nobody"), { code: "network-unavailable", message: /read-only/ });
   assert.equal(fetch.mock.callCount(), 0);
 });
 

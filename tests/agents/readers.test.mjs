@@ -408,15 +408,15 @@ test("the chat does not say that a conversation with an unknown agent begins", a
     { address: "agent:mistyped" },
     (page) => page.querySelector("[data-kind=unregistered]") && page,
   );
-  assert.doesNotMatch(chat.textContent, /begins here/);
+  assert.doesNotMatch(chat.textContent, /starts here/);
 });
 
 test("the plain starter points out a changed row, and says at its field why a post would be marked", async () => {
   const view = await conversation(ann, ben.address).load();
   const [row] = view.rows;
   assert.equal(warningOf(view), "");
-  assert.match(warningOf({ ...view, unregistered: ["agent:bob"] }), /no agent:bob/);
-  assert.match(postItem(row, true).textContent, /Another post stood here/);
+  assert.match(warningOf({ ...view, unregistered: ["agent:bob"] }), /agent:bob could not be found/);
+  assert.match(postItem(row, true).textContent, /A different post was shown here/);
   assert.match(warningOf({ ...view, changedRows: [row.key] }), /have changed/);
   assert.match(warningOf({ ...view, gap: "unread" }), /Show older posts/);
   assert.match(warningOf({ ...view, gap: "loading" }), /Wait/);
@@ -425,11 +425,14 @@ test("the plain starter points out a changed row, and says at its field why a po
 test("the plain starter says that a post needs its author online again", async () => {
   const { rows } = await conversation(ann, ben.address).load();
   const row = { ...rows[0], author: ann.address, status: "sent", entry: undefined, needsAuthor: true };
-  assert.match(postItem({ ...row, mine: true }).textContent, /needs you online again/);
+  assert.match(postItem({ ...row, mine: true }).textContent, /need to be online again/);
   assert.match(postItem({ ...row, mine: false, receivedAt: 1 }).textContent, /Waiting for ann/);
   assert.doesNotMatch(postItem({ ...row, mine: false, receivedAt: undefined }).textContent, /Waiting for/);
   const members = [{ agent: ann.address }, { agent: "agent:bob", isAwaited: true }];
-  assert.match(postItem({ ...row, mine: true }, false, members).textContent, /Waiting for bob\. This needs you/);
+  assert.match(
+    postItem({ ...row, mine: true }, false, members).textContent,
+    /Waiting for bob\. You will need to be online again/,
+  );
 });
 
 // This ends the conversation.
@@ -462,14 +465,14 @@ test("the chat offers a new conversation with a member who has moved, in which t
   const parts = [Chat, ConversationList].map((component) => createElement(component, props));
   app.render(createElement(ConclaveProvider, { endpoint: dana }, ...parts));
   const notice = await until("the offer", () => page.querySelector("[data-kind=moved]"));
-  assert.match(notice.textContent, /eva.? last used another device.*cannot be withdrawn/);
-  assert.doesNotMatch(page.textContent, /Earlier device/);
+  assert.match(notice.textContent, /eva.? switched to a different device.*cannot be withdrawn/);
+  assert.doesNotMatch(page.textContent, /Previous device/);
   assert.doesNotMatch(page.textContent, /Keep this page open/);
   notice.querySelector("button").click();
   assert.equal(await until("the address", () => selected), groupOf(dana, laptop, stays));
 
   await conversation(dana, selected).send("Lunch, then?");
   await until("the old line's mark", () =>
-    /Earlier device/.test(page.querySelector(`[data-address="${address}"]`).textContent),
+    /Previous device/.test(page.querySelector(`[data-address="${address}"]`).textContent),
   );
 });

@@ -457,7 +457,7 @@ test("an export names the user, and its report gives the device's date of regist
     assert.match(report.summary, /between dana@example.org and danas-shop/);
     assert.match(
       reportText(report),
-      new RegExp(`registered ${dana.name} on .*\\d{4}.*, as a device of dana@example.org`),
+      new RegExp(`registered ${dana.name} on .*\\d{4}.* as a device belonging to dana@example.org`),
     );
   }
   const undated = await (await shop.export(dana.address, { timestamp: false })).text();
@@ -480,14 +480,13 @@ test("two logins get a green export, whose first lines say that the same people 
   const file = await laptop.export(ann.address, { confirm: true, within: SOON_MS });
   const report = await checkExport(file, { key: await ann.registryKey() });
   assert.equal(report.verdict, "verified", report.headline);
-  const scope =
-    /It is the conversation of these two devices, and the same people may have others\. What was said on another/;
+  const scope = /It covers only these two devices, and the same people may have others\. Anything said on another/;
   assert.match(reportText(report).split("\n\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
   // This test has signed in as both, and nothing in the file can show that.
-  assert.match(reportText(report).split("\n\n")[1], /The names are only the server's word/);
+  assert.match(reportText(report).split("\n\n")[1], /Only the server vouches for the names/);
   for (const { user, issuedAt } of report.result.members)
-    assert.ok(report.summary.includes(`the device of ${user.slice("user:".length)} since ${timeText(issuedAt)}`));
+    assert.ok(report.summary.includes(`the device of ${user.slice("user:".length)} on ${timeText(issuedAt)}`));
 
   await ann.close();
   const { missing } = await laptop.export(ann.address, { confirm: true, within: 0 });

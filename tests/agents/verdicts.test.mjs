@@ -89,7 +89,7 @@ test("messages that cross in a group of four are green, and an absent member mak
   await allCertified(views.slice(0, 3), 6);
   const unsigned = await checkExport(await exportOf(views[0], { confirm }), { key });
   assert.equal(unsigned.verdict, "open-ended");
-  assert.match(unsigned.headline, /not every member signed to the end/);
+  assert.match(unsigned.headline, /not every member has signed the whole conversation/);
 });
 
 test("two quick messages to an assistant are green, with a note on its first reply", async (t) => {

@@ -176,7 +176,10 @@ describe("a chat in an app's page", () => {
     await receive([{ type: "text", text: `${"Long terms. ".repeat(200)}pay \u202e001` }, file], "Long terms.");
     await page.locator(".conclave-receipt").last().focus();
     const long = await nameOf("document.activeElement");
-    assert.match(long, /^ben \(agent\): Long terms\..{100,500} terms\.pdf.* Shortened here.* hidden characters/);
+    assert.match(
+      long,
+      /^ben \(agent\): Long terms\..{100,500} terms\.pdf.* Shortened\. Read the full post.* hidden characters/,
+    );
     await page.keyboard.press("ArrowUp");
     assert.match(await nameOf("document.activeElement"), /^ben \(agent\): I offer 5 million\b.* [AP]M Certified #1$/);
     assert.match(await nameOf("document.querySelector('.conclave-line')"), /^ben agent \S.* Long terms\./);
@@ -248,8 +251,8 @@ describe("a chat in an app's page", () => {
     await hasAttached("offer.txt");
     assert.equal(await target.count(), 0);
     assert.deepEqual(await page.getByRole("alert").allTextContents(), [
-      "Not attached: folder. Choose the files in a folder, or make a ZIP file of it.",
-      "Not attached: huge.bin. A file may have up to 26.2 MB.",
+      "Not attached: folder. To send a folder, zip it or select the files inside it.",
+      "Not attached: huge.bin. Each file can be up to 26.2 MB.",
     ]);
   });
 

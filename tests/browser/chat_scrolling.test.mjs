@@ -137,7 +137,7 @@ describe("a chat in another page", () => {
     await page.getByRole("log").press("End");
     await until("the end", isAtEnd);
     assert.deepEqual([await marksOf("Yes"), await marksOf("Yes again")], [["crossed"], ["crossed"]]);
-    await press(page, "Go to them");
+    await press(page, "Show them");
     await page.getByRole("log").hover();
     await drawn(page);
     while (!(await isAtEnd())) {

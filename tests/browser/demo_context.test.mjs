@@ -82,8 +82,8 @@ describe("a post in the demo", () => {
 
     await buyer.talkTo("liar");
     await buyer.holds(["Hello", "I offer 3 million", "Do you accept?"]);
-    const warning = buyer.page.getByText("Posts above have changed");
-    const changed = buyer.page.locator(".conclave-post", { hasText: "Another post stood here before" });
+    const warning = buyer.page.getByText("Some posts above have changed");
+    const changed = buyer.page.locator(".conclave-post", { hasText: "A different post was shown here earlier" });
     await warning.waitFor();
     assert.deepEqual(await changed.locator(".conclave-post-text").allTextContents(), ["I offer 3 million"]);
 
@@ -99,7 +99,7 @@ describe("a post in the demo", () => {
     }
     assert.deepEqual(await answerTwice(3, "Yes", "I meant the first offer"), ["other-posts", undefined]);
     assert.deepEqual([await warning.count(), await changed.count()], [0, 0]);
-    await buyer.page.locator(".conclave-alert", { hasText: "You wrote this after seeing other posts" }).waitFor();
+    await buyer.page.locator(".conclave-alert", { hasText: "You wrote this after seeing different posts" }).waitFor();
 
     await t.test("and a text that replaces one on the screen counts as reached from then on", async () => {
       const [delivery] = await liar.announce(address, ["Delivery is free"]);
@@ -154,7 +154,7 @@ describe("a post in the demo", () => {
     const { at } = own.content.at(-1).value;
     assert.equal(await times.nth(0).getAttribute("datetime"), new Date(at).toISOString());
     // Versions of Chromium differ in the hour's leading zero.
-    assert.match(await times.nth(1).textContent(), /\d:\d\d \(author’s date: 5 Mar 2025, 0?5:06\)$/);
+    assert.match(await times.nth(1).textContent(), /\d:\d\d \(5 Mar 2025, 0?5:06 according to the author\)$/);
     for (const index of [1, 2]) assert.ok(Date.parse(await times.nth(index).getAttribute("datetime")) > at - 300_000);
     // The page's clock is set, because a real midnight could come between the post and the look.
     await bob.page.clock.setFixedTime(at);

@@ -42,10 +42,10 @@ describe("the demo's controls", () => {
       assert.equal(await alice.field.count(), 0);
     };
     for (const [text, message] of [
-      ["Hello Bob, is this certified?", '"Hello Bob" is not a name. A name has 3 to 32'],
-      ["how are you", '"how are you" is not a name'],
-      [`${bob.name}, nobody`, "nobody called nobody."],
-      [Array.from({ length: 32 }, (_, number) => `member-${number}`).join(), "at most 32 members"],
+      ["Hello Bob, is this certified?", '"Hello Bob" is not a valid name. Use 3 to 32'],
+      ["how are you", '"how are you" is not a valid name'],
+      [`${bob.name}, nobody`, "no one called nobody."],
+      [Array.from({ length: 32 }, (_, number) => `member-${number}`).join(), "up to 32 members"],
     ]) {
       await alice.submitMembers(text);
       await isRefused(message);
@@ -53,7 +53,7 @@ describe("the demo's controls", () => {
     }
     await alice.page.evaluate(() => (location.hash = "agent:stranger"));
     await alice.reload();
-    await isRefused("nobody called stranger.");
+    await isRefused("no one called stranger.");
   });
 
   test("who reads further up is left there, who is at the end stays there, and a failure is in view", async () => {

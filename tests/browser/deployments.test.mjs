@@ -64,7 +64,7 @@ describe("the deployment of a store", () => {
     const [page] = await tabs(1, "kept");
     await close(page);
     await page.route(CALLS, (route) => route.abort());
-    assert.match(await statically(page, "reset", "kept"), /does not answer/);
+    assert.match(await statically(page, "reset", "kept"), /is not responding/);
     assert.equal(await statically(page, "inspect", "kept"), "reopen");
   });
 
@@ -151,7 +151,7 @@ describe("the deployment of a store", () => {
     await page.reload();
     assert.equal(await open(page, "stale", { worker: "dedicated" }), UNTRUSTED);
     assert.equal(await open(page, "stale"), UNTRUSTED);
-    assert.match(await statically(page, "open", "stale"), /without its data.*another `storageName`/);
+    assert.match(await statically(page, "open", "stale"), /lost its data.*another `storageName`/);
     assert.equal(await statically(page, "reset", "stale"), undefined);
     assert.equal(await open(page, "stale"), undefined);
   });

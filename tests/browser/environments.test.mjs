@@ -93,7 +93,7 @@ describe("the package in unusual places", () => {
     await page.evaluate(() => delete globalThis.WebAssembly);
     assertTour(
       await tourIn(page, "no-wasm"),
-      withoutModule(/^ConclaveError module-unavailable final: .*WebAssembly is missing/),
+      withoutModule(/^ConclaveError module-unavailable final: .*WebAssembly is unavailable/),
     );
   });
 

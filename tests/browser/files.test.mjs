@@ -144,10 +144,10 @@ describe("files", () => {
     const verdict = (expected, hasText) =>
       page.locator(`.outcome:focus:has([data-verdict="${expected}"])`, { hasText }).waitFor();
     await page.getByTestId("file").setInputFiles([file("contract.pdf", "pay 9"), history]);
-    await verdict("wrong-file", "a supplied file is in no message");
+    await verdict("wrong-file", "a supplied file does not match any attachment");
     await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
     await page.keyboard.press("Enter");
-    await verdict("wrong-file", "The file comes from the server that you expected");
+    await verdict("wrong-file", "The file comes from the server you expected");
     assert.equal(await page.locator(".verdict.bad").count(), 1);
     assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"Note: File 1: It was not supplied/);
     await assertAccessible(page);
@@ -299,7 +299,7 @@ describe("files", () => {
     test("is enlarged in a dialog with the disclaimer, which Escape, its button and the backdrop close", async () => {
       await page.setViewportSize({ width: 1_280, height: 1_200 });
       const dialog = page.getByRole("dialog", { name: "a.png" });
-      const disclaimer = page.getByText("can look different at another size");
+      const disclaimer = page.getByText("may see this picture at a different size");
       assert.equal(await disclaimer.count(), 0);
       for (const close of [
         () => assertAccessible(page).then(() => page.keyboard.press("Escape")),

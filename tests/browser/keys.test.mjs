@@ -89,7 +89,10 @@ describe("the keys of agents", () => {
     await alice.close();
     const demo = await AgentWindow.open(alice.context(), suite.deployment.url, "lied-a");
     await demo.join(address);
-    await demo.page.locator(".conclave-notice").filter({ hasText: "The key that identifies lied-b has changed" }).waitFor();
+    await demo.page
+      .locator(".conclave-notice")
+      .filter({ hasText: "The key that identifies lied-b has changed" })
+      .waitFor();
   });
 
   test("the wrapping key cannot be exported, and a copy of the rows alone does not open", async () => {

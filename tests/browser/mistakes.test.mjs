@@ -23,7 +23,7 @@ describe("in a page", () => {
       const { code, message, retryable } = await failureOf(page, "{ worker: false }");
       assert.deepEqual([code, retryable], ["module-unavailable", false]);
       assert.ok(message.includes(`${suite.deployment.url}/client/conclave_web_client_bg.wasm`), message);
-      assert.match(message, /^(?!.*policy).*the option `wasm`/);
+      assert.match(message, /^(?!.*policy).*the `wasm` option/);
     }
   });
 

@@ -384,7 +384,7 @@ describe("the code that we show", () => {
       createElement(Chat, { address: "agent:bob" }),
     ];
     assert.match(renderToString(createElement(ConclaveProvider, props, ...chat)), /Loading….*Loading…/);
-    assert.throws(() => renderToString(createElement(Page)), /needs a <ConclaveProvider>/);
+    assert.throws(() => renderToString(createElement(Page)), /must be used inside a <ConclaveProvider>/);
   });
 
   test("every page shows the loop that these tests run", () => {

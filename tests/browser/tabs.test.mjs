@@ -258,7 +258,7 @@ describe("many tabs", () => {
       return [error.name, error.code, error.retryable, error.message];
     });
     assert.deepEqual(refusal.slice(0, 3), ["ConclaveError", "store-locked", true]);
-    assert.match(refusal[3], /serves 256 others/);
+    assert.match(refusal[3], /limit of 256 connected tabs/);
     assert.deepEqual(
       await second.evaluate(() => window.endpoint.conversations()),
       [],

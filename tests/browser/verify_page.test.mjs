@@ -76,8 +76,8 @@ describe("the page that checks a history", () => {
     const problems = watch(page, "saved");
     page.on("request", (request) => problems.push(request.url()));
     await press(page, "Conversation");
-    await verdict(page, "intact", "anybody could have made this file");
-    assert.match(await page.getByTestId("completeness").textContent(), /by the word of all members/);
+    await verdict(page, "intact", "anyone could have made this file");
+    assert.match(await page.getByTestId("completeness").textContent(), /according to all members/);
     assert.match(
       await page.getByTestId("post").nth(1).textContent(),
       /^2\. supplier.*4,800.*Signed by buyer, courier and supplier\. Stored by buyer/,
@@ -131,7 +131,7 @@ describe("the page that checks a history", () => {
     await choose(page, read("crates/conversation/tests/export/history.jsonl"));
     await verdict(page, "failed", "without a key");
     await enterKey(page, read("crates/conversation/tests/export/registry.json"));
-    await verdict(page, "partial", /nobody has confirmed that none follows.*the file has no date/);
+    await verdict(page, "partial", /no one has confirmed that there are no later messages.*the file has no timestamp/);
     assert.equal(await boxColour(page), "yellow");
     assert.equal((await boxLines(page)).length, 3);
   });
@@ -194,7 +194,7 @@ describe("the page that checks a history", () => {
       await enterKey(page, await fingerprintOf(await bob.registryKey()));
       await verdict(page, "open-ended");
       assert.deepEqual(await boxLines(page), [
-        "These 3 messages, in this order, are signed by bob and mallory, but bob has not confirmed that none follows",
+        "These 3 messages, in this order, are signed by bob and mallory, but bob has not confirmed that there are no later messages",
         "Later messages may be missing. Ask bob for their export.",
         "Read the note on message 3 before you rely on that message.",
       ]);
@@ -227,7 +227,7 @@ describe("the page that checks a history", () => {
     ]) {
       await page.getByTestId("file").setInputFiles(files);
       await page.locator(`[data-verdict="${files.includes(stray) ? "wrong-file" : "intact"}"]`).waitFor();
-      await compared("longer", /File 2 is longer by 1 message.*anybody could have made both/);
+      await compared("longer", /File 2 is longer by 1 message.*anyone could have made both/);
     }
     await enterKey(page, await fingerprintOf(await ann.registryKey()));
     await page.locator('[data-verdict="verified"]', { hasText: "These 3 messages" }).waitFor();
@@ -237,7 +237,9 @@ describe("the page that checks a history", () => {
 
     await page.getByTestId("other-file").setInputFiles(await upload("sample.jsonl", new Blob([sample])));
     await compared("unrelated", "The server does not match");
-    await page.locator('[data-verdict="open-ended"]', { hasText: "ann has not confirmed that none follows" }).waitFor();
+    await page
+      .locator('[data-verdict="open-ended"]', { hasText: "ann has not confirmed that there are no later messages" })
+      .waitFor();
   });
 
   test("two files in which one name has different keys get a warning", async (t) => {
@@ -284,7 +286,7 @@ describe("the page that checks a history", () => {
     await choose(page, await (await writer.export(reader.address)).text(), markup);
     await verdict(page, "intact");
     assert.equal(await page.locator("blockquote p").first().textContent(), `${markup}⟨U+202E⟩001`);
-    assert.match(await page.locator(".marked .warning").textContent(), /^Warning: Has hidden characters/);
+    assert.match(await page.locator(".marked .warning").textContent(), /^Warning: Contains hidden characters/);
     assert.deepEqual([await page.locator("img").count(), await page.getByTestId("post").count()], [0, 50]);
     await assertAccessible(page);
     await press(page, "Show more messages (51 left)");

@@ -8,7 +8,7 @@ import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { until } from "../support/until.mjs";
 
-const SILENT = "ConclaveError module-unavailable true: the worker's script said nothing for 30 s";
+const SILENT = "ConclaveError module-unavailable true: the worker's script did not respond within 30 s";
 
 describe("workers and frames", () => {
   const suite = inBrowser();
@@ -214,12 +214,12 @@ describe("workers and frames", () => {
         (error) => `${error.name} ${error.code} ${error.retryable}: ${error.message}`,
       );
     });
-    assert.equal(said, "ConclaveError module-unavailable true: the worker's script has ended");
+    assert.equal(said, "ConclaveError module-unavailable true: the worker's script has stopped");
     assert.equal(await held(page), 0, "nothing is held any more");
     assert.equal(await open(page, "dying"), undefined, "the store is free");
   });
 
-  test("a worker whose script can not be loaded, or that can not be started, is a typed error", async () => {
+  test("a worker whose script cannot be loaded, or that can not be started, is a typed error", async () => {
     const context = await suite.browser.newContext();
     await context.route("**/client/conclave_worker.js", (route) => route.abort());
     const page = await tab(context);
@@ -227,7 +227,7 @@ describe("workers and frames", () => {
       await begin(page, "unloaded", worker);
       return page.evaluate(() => window.outcome);
     };
-    const notLoaded = "ConclaveError module-unavailable true: the worker's script can not be loaded";
+    const notLoaded = "ConclaveError module-unavailable true: the worker's script cannot be loaded";
     assert.equal(await outcome("/client/there-is-none.js"), notLoaded);
     assert.equal(await outcome("dedicated"), notLoaded);
     await page.evaluate(() => {
@@ -251,7 +251,7 @@ describe("workers and frames", () => {
     });
     assert.equal(
       await outcome("dedicated"),
-      "ConclaveError module-unavailable true: the worker's script can not be started",
+      "ConclaveError module-unavailable true: the worker's script cannot be started",
     );
     assert.equal(await held(page), 0, "nothing is held any more");
   });

@@ -76,7 +76,7 @@ describe("agents as callers", () => {
       [await alice.proof({ iat: now() + 700 }), /at this time/],
       [await alice.proof({ exp: now() + 3_600 }), /at this time/],
       [await alice.proof({ card: { ...bob.card, payload: alice.card.payload } }), /not from this Registry/],
-      [await alice.proof({}, bob.privateKey), /wrong signature/],
+      [await alice.proof({}, bob.privateKey), /invalid signature/],
     ]) {
       const sentAt = now();
       const error = await failure(() => client.query.query({}, { headers: { "conclave-agent": proof } }));

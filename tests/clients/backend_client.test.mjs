@@ -92,7 +92,7 @@ describe("the backend's client", () => {
     door.inPlace = () => new Response("<html>", { headers: { "content-type": "text/html" } });
     const error = await failure(() => Backend.connect({ url: deployment.url }));
     assert.ok(error instanceof ConclaveError && error.code === "unknown", String(error));
-    assert.match(error.message, /Check the address/);
+    assert.match(error.message, /If this persists, check the address/);
   });
 
   test("envelopes of every kind are published together, and each comes back as it was, on the topic its helper names", async () => {
@@ -165,7 +165,7 @@ describe("the backend's client", () => {
         [error.code, error.reason, error.index, error.isRefused],
         ["invalid-argument", "too-large", index, true],
       );
-      assert.match(error.message, /not split/);
+      assert.match(error.message, /never split/);
     }
     const untyped = await failure(() => backend.publish([{ kind: "picture" }]));
     assert.deepEqual([untyped.code, untyped.reason, untyped.index], ["invalid-argument", "malformed-payload", 0]);
@@ -330,7 +330,7 @@ describe("the backend's client", () => {
     }
     for (const nothing of [undefined, null]) {
       cases.push(
-        [() => Backend.connect(nothing), /`url` is not|must be an object with some of: url/],
+        [() => Backend.connect(nothing), /`url` must be a valid URL|must be an object; valid keys are: url/],
         [async () => topics.welcomes(nothing), /is not a topic/],
       );
     }

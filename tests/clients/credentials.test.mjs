@@ -284,7 +284,7 @@ describe("a deployment that asks for credentials", () => {
       const refused = await failure(() => ask(token));
       assert.deepEqual(
         [refused.code, refused.rawMessage],
-        [Code.Unavailable, "the keys that tokens are signed with cannot be had"],
+        [Code.Unavailable, "the keys for verifying tokens are unavailable"],
       );
       assert.equal((await failure(() => client.configuration.getConfiguration({}))).code, Code.Unavailable);
       assert.equal((await failure(() => ask("x.y"))).code, Code.Unauthenticated, "what is no token needs no key");

@@ -39,7 +39,7 @@ test("a closed port, an unknown authority and a port without TLS are told apart"
   const plain = await start(t, http.createServer());
   const urls = [CLOSED, await untrusted(t), plain.replace("http:", "https:")];
   const [closed, unknown, withoutTls] = await Promise.all(urls.map((url) => messageAt(url)));
-  assert.match(closed, /ECONNREFUSED 127\.0\.0\.1:2\. Nothing listens/);
+  assert.match(closed, /ECONNREFUSED 127\.0\.0\.1:2\. Nothing is listening/);
   assert.match(unknown, /self-signed certificate.*NODE_EXTRA_CA_CERTS/);
   assert.match(withoutTls, /try http:\/\//);
 });

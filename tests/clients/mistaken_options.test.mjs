@@ -54,7 +54,7 @@ test("a text that is no key is a wrong `registryKey`", async () => {
 test("a mistaken option is refused with the name that was meant, and without its value", async () => {
   const open = (options) => Endpoint.open({ url: "http://127.0.0.1:1", name: "alice", ...options });
   await assert.rejects(open({ token: "secret" }), {
-    message: "there is no option `token`; did you mean `credential`?",
+    message: "unknown option `token`; did you mean `credential`?",
   });
   await assert.rejects(open({ storagename: "a" }), { message: /did you mean `storageName`/ });
   await assert.rejects(open({ quotaBytes: { strangers: 1 } }), { message: /`quotaBytes`.*`strangers`/ });
@@ -85,7 +85,7 @@ test("every public function that takes options refuses unknown ones, before it d
       const run = holders.map((holder) => Object.hasOwn(holder, name) && holder[name]).find(Boolean);
       for (const options of [{ nonsense: 1 }, AbortSignal.abort()]) {
         const call = async () => (await run(...Array(position), options)).next();
-        await assert.rejects(call, { code: /^invalid-/, message: /no option `nonsense`|must be an object/ }, name);
+        await assert.rejects(call, { code: /^invalid-/, message: /unknown option `nonsense`|must be an object/ }, name);
       }
       checked.push(name);
     }

@@ -58,18 +58,18 @@ test("harmless damage is undone and named, and hides no tampering", async () => 
   for (const [damage, named] of [
     [(text) => `${text}\n`, "added empty lines"],
     [(text) => `\n${text.replaceAll("\n", "\n \n")}`, "added empty lines"],
-    [(text) => text.replaceAll("\n", "\r\n"), "changed line ends"],
-    [(text) => text.replaceAll("\n", "\r"), "changed line ends"],
-    [(text) => text.trimEnd(), "changed line ends"],
+    [(text) => text.replaceAll("\n", "\r\n"), "changed line endings"],
+    [(text) => text.replaceAll("\n", "\r"), "changed line endings"],
+    [(text) => text.trimEnd(), "changed line endings"],
     [(text) => `  ${text.replaceAll("\n", " \t\n")}`, "spaces around lines"],
-    [(text) => `\ufeff${text}`, "another text encoding"],
-    [(text) => Buffer.from(`\ufeff${text}`, "utf16le"), "another text encoding"],
+    [(text) => `\ufeff${text}`, "a different text encoding"],
+    [(text) => Buffer.from(`\ufeff${text}`, "utf16le"), "a different text encoding"],
   ]) {
     const bytes = Buffer.from(damage(sample));
     // A blob is read part by part, so these cuts fall within the first character and within a line.
     const report = await check([bytes.subarray(0, 1), bytes.subarray(1, 999), bytes.subarray(999)], { key });
     assert.deepEqual([report.verdict, report.messages], ["verified", messages]);
-    assert.match(reportText(report), new RegExp(`undone first \\(${named}\\)`));
+    assert.match(reportText(report), new RegExp(`harmless damage \\(${named}\\), which was repaired`));
     assert.equal((await check(damage(sample.replace("4,800", "4,8 00")), { key })).result.problem, "altered");
   }
   assert.equal((await check(sample.slice(0, -20), { key })).result.problem, "cut");
@@ -83,7 +83,7 @@ test("a bare history and a stripped one need a key, and prove neither their end 
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", needsKey: true });
     const { verdict, headline, findings } = await check(parts, { key: trusted });
     assert.equal(verdict, "partial");
-    assert.match(headline, /but nobody has confirmed that none follows, and the file has no date/);
+    assert.match(headline, /but no one has confirmed that there are no later messages, and the file has no timestamp/);
     assert.deepEqual(
       findings.filter(({ support }) => support === "none").map(({ topic }) => topic),
       ["completeness", "time"],
@@ -117,8 +117,11 @@ test("the verdict begins with what is proved and by whom, and then says who has 
   const proved = `These ${posts.length} messages, in this order, are signed by buyer, courier and supplier`;
   const others = complete.filter(({ agent }) => agent !== "agent:supplier");
   assert.equal(headlineWith({}), proved);
-  assert.equal(headlineWith({ complete: others }), `${proved}, but supplier has not confirmed that none follows`);
-  assert.match(headlineWith({}, false), /signed in the name of buyer.*, but the server is not checked yet$/);
+  assert.equal(
+    headlineWith({ complete: others }),
+    `${proved}, but supplier has not confirmed that there are no later messages`,
+  );
+  assert.match(headlineWith({}, false), /signed in the name of buyer.*, but the server has not been checked yet$/);
 
   const without = (signers) => signers.filter(({ agent }) => agent !== "agent:supplier");
   const last = posts.at(-1);
@@ -137,9 +140,9 @@ test("the first lines of a green report say that the names are the server's word
   const report = await check(sample, { key });
   const [, summary] = reportText(report).split("\n\n");
   assert.equal(report.verdict, "verified");
-  assert.match(summary, /The names are only the server's word, and one person can be behind several/);
+  assert.match(summary, /Only the server vouches for the names, and one person could be using several/);
   for (const { agent, issuedAt } of report.result.members)
-    assert.ok(summary.includes(`${agent.slice("agent:".length)} since ${timeText(issuedAt)}`), summary);
+    assert.ok(summary.includes(`${agent.slice("agent:".length)} on ${timeText(issuedAt)}`), summary);
 });
 
 test("a date that contradicts another costs the colour, and a soft hyphen in a word does not", async () => {
@@ -149,7 +152,7 @@ test("a date that contradicts another costs the colour, and a soft hyphen in a w
     explainExport({ ...result, posts: result.posts.with(1, { ...result.posts[1], content }) }, true);
   const pasted = reportWith({ type: "text", text: "Auftrags\xadbestätigung" }, context);
   assert.doesNotMatch(pasted.headline, /but/);
-  assert.match(pasted.remarks.join(), /^Soft hyphens/);
+  assert.match(pasted.remarks.join(), /^Invisible characters .* soft hyphens/);
   const backdated = { ...context, value: { ...context.value, at: context.value.at - 3 * 86_400_000 } };
   assert.match(reportWith(text, backdated).headline, /but some dates contradict each other$/);
 });
@@ -193,7 +196,7 @@ test("a comparison warns if one name has two keys, and only then", async () => {
   const forged = compare(fileOf("first", shop, courier), fileOf("second", reissued, courier));
   assert.deepEqual([forged.kind, forged.headline], ["two-keys", "shop has different keys in the two files"]);
   assert.match(forged.summary, /may be forged/);
-  assert.match(forged.notes[1], /^File 2: .* this key of shop since 2 October 2026/);
+  assert.match(forged.notes[1], /^File 2: .* this key for shop on 2 October 2026/);
   const moved = compare(fileOf("first", shop, laptop), fileOf("second", shop, phone));
   assert.deepEqual([moved.kind, moved.headline], ["two-keys", 'user "ann" has different keys in the two files']);
   assert.match(moved.summary, /two devices/);
@@ -215,7 +218,7 @@ test("a comparison does not hide that one of the files was dated after a signer'
   const states = [{ agent: members[0].agent, state: "retired", since: "2026-01-02T03:04:05Z" }];
   const fork = [posts[0], { ...posts[1], recordHash: "another" }];
   const [first, second] = compare(honest, reportWith({ posts: fork, states })).notes;
-  assert.match(first, /^File 1: .*When did it exist\? Before /);
+  assert.match(first, /^File 1: .*When was this file created\? Before /);
   assert.doesNotMatch(first, /retired/);
   assert.match(second, /^File 2: .* was retired on 2 January 2026/);
   assert.match(second, /Not proven for \S+ \(device retired on 2 January 2026/);
@@ -274,7 +277,7 @@ test("words in a further field of a context are shown, and the file is not green
     text,
     { ...context, value: { ...context.value, id: "and-the-house" } },
   ]);
-  assert.match(report.headline, /but the text may mislead$/);
+  assert.match(report.headline, /but the text may be misleading$/);
   assert.match(reportText(report), /^ {2}\| .*"id":"and-the-house"/m);
 });
 

@@ -177,10 +177,10 @@ describe("backup and restore", () => {
     const lost = await Deployment.start({ shards: 1, variables: { ...OPERATOR, CONCLAVE_REGISTRY_KEY } });
     context.after(() => lost.stop());
     const publish = () => connect(lost.url).publish.publish({ envelopes: [groupMessage(groups[0], "too early")] });
-    await assert.rejects(publish(), { code: Code.Unavailable, message: /waits for a restore/ });
+    await assert.rejects(publish(), { code: Code.Unavailable, message: /waiting for a restore/ });
     const status = await runOperator(lost.url, ["status"]);
     assert.equal(status.code, 3);
-    assert.match(status.stdout, /waits for a restore[^]*operate restore PLACE/);
+    assert.match(status.stdout, /waiting for a restore[^]*operate restore PLACE/);
     const foreign = await runOperator(lost.url, ["restore", path.join(folder.path, "seeded"), "--yes"]);
     assert.match(foreign.stderr, /the backup has the key .* but CONCLAVE_REGISTRY_KEY is/);
     await operate(lost.url, "restore", place);
@@ -208,7 +208,7 @@ describe("backup and restore", () => {
     await publish(site.url, "after the loss");
     await restart({ CONCLAVE_REGISTRY_KEY: registry.firstKey });
     const warned = await runOperator(site.url, ["status"]);
-    assert.match(warned.stdout, /has another key than CONCLAVE_REGISTRY_KEY.*restore/);
+    assert.match(warned.stdout, /its key does not match CONCLAVE_REGISTRY_KEY.*restore/);
     const { stdout, stderr } = await runOperator(site.url, ["restore", place, "--yes"]);
     assert.match(stdout, /number of shards from 1 to 4/, stderr);
     assert.deepEqual(await readAll(site.url), expected);

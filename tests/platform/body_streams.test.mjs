@@ -24,5 +24,5 @@ test("between two frames, a stream whose instance is lost ends with UNAVAILABLE"
 });
 
 test("in the middle of a frame it breaks off, so that no client reads the trailers as a message", async (context) => {
-  await assert.rejects(readAfterLoss(context, [10, PIECE_BYTES]), /cut short/);
+  await assert.rejects(readAfterLoss(context, [10, PIECE_BYTES]), /call was interrupted/);
 });

@@ -101,7 +101,7 @@ describe("a start that fails", { concurrency: true }, () => {
     await withState(async (state) => {
       await withDeployment({ state, shards: 1, variables: seeded(1) }, (_, client) => client.registry.getSigner({}));
       const started = withDeployment({ state, shards: 1, variables: seeded(2) }, () => {});
-      await assert.rejects(started, /does not serve: .*Registry/);
+      await assert.rejects(started, /is not serving: .*Registry/);
     });
   });
 

@@ -79,7 +79,7 @@ describe("the local server", () => {
     const onPort = xtaskDev("--fresh", `--port=${port}`);
     const onState = xtaskDev(`--state=${file("state")}`, "--port=0");
     assert.match(await finished(onPort, 1), /is in use: .*--port/);
-    assert.match(await finished(onState, 1), /uses the data in .*--fresh/);
+    assert.match(await finished(onState, 1), /is using the data in .*--fresh/);
   });
 
   test("a killed server's record does not lock the state when another process has its id", {
@@ -125,7 +125,7 @@ describe("the local server", () => {
   test("a Worker that cannot start ends the server", async () => {
     fs.mkdirSync(file("worker"));
     fs.writeFileSync(file("worker/entry.js"), "not JavaScript");
-    assert.match(await finished(serve(`--worker=${file("worker")}`), 1), /died 3 times before it answered/);
+    assert.match(await finished(serve(`--worker=${file("worker")}`), 1), /died 3 times during startup/);
   });
 
   test("the first restart is immediate, and the pause after many deaths is bounded", () => {

@@ -294,7 +294,7 @@ test("a deployment without an operator has no counters and no commands and, if i
     for (const headers of [{}, bearer(OPERATOR_TOKEN)]) {
       assert.equal((await request(deployment.url, "/metrics", { method: "GET", headers })).status, 404);
     }
-    assert.match((await runOperator(deployment.url, ["status"])).stderr, /has no operator commands/);
+    assert.match((await runOperator(deployment.url, ["status"])).stderr, /operator commands are disabled/);
     const client = connect(deployment.url);
     await client.query.query({ queries: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] });
     await client.router.getInstance({});

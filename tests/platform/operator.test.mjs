@@ -49,7 +49,7 @@ describe("the operator's commands", () => {
     assert.match(stdout, /^Health check +passes$/m);
     assert.match(stdout, /^Sequencer epoch +\d/m);
     assert.match(stdout, /^Credentials +API keys: app, other, operator; tokens: none$/m);
-    assert.match(stdout, /^Registration +any free name$/m);
+    assert.match(stdout, /^Registration +any available name$/m);
     assert.ok(!stdout.includes(KEYS.app) && !stdout.includes("Unsafe"), stdout);
 
     const variables = {
@@ -61,7 +61,7 @@ describe("the operator's commands", () => {
     context.after(() => unsafe.stop());
     const { settings } = await operate(unsafe.url, "status");
     const shown = Object.fromEntries(settings);
-    assert.equal(shown.Registration, "any free name, with the admission token");
+    assert.equal(shown.Registration, "any available name, with the admission token");
     assert.equal(shown["Wallet chains"], "eip155:10");
     assert.match(shown.Unsafe, /^CONCLAVE_CHAIN_10_RPC_URL: uses plain http/);
     assert.doesNotMatch(String(settings), /s3cret/);
@@ -71,7 +71,7 @@ describe("the operator's commands", () => {
     assert.equal((await fetch(`${url}/operator/status`, { method: "POST" })).status, 401);
     assert.match(
       (await runOperator(url, ["status"], { CONCLAVE_OPERATOR_TOKEN: KEYS.app })).stderr,
-      /rejects the token/,
+      /rejected the token/,
     );
   });
 
@@ -91,8 +91,8 @@ describe("the operator's commands", () => {
     const status = await runOperator(url, ["status"]);
     assert.equal(status.code, 3);
     assert.deepEqual(status.stdout.match(/^warning.*/gm), [
-      `warning: ${topics[0].shard} has used half or more of its 4.0 MiB`,
-      `warning: callers' budgets are lowered on ${topics[0].shard}, for lack of room; it is time to run \`reshard 8\`, or to shorten retention`,
+      `warning: ${topics[0].shard} has used at least half of its 4.0 MiB`,
+      `warning: callers' budgets have been reduced on ${topics[0].shard} because space is running low; run \`reshard 8\` or shorten retention`,
     ]);
     assert.match(
       (await runOperator(url, ["callers", "--limit", "1"])).stdout,
@@ -144,13 +144,13 @@ describe("the operator's commands", () => {
 
   test("a mistake gets a readable error and an exit code", async () => {
     for (const [words, code, error] of [
-      [["stats"], 2, /no command "stats"/],
+      [["stats"], 2, /unknown command "stats"/],
       [["backup"], 2, /takes one PLACE/],
       [["status", "--now"], 2, /no option --now/],
       [["topics", "--limit", "0"], 2, /from 1 to 1000/],
       [["status", "--url", "http://example.org"], 2, /must start with https/],
       [["status", "--url", "http://127.0.0.1:2"], 1, /cannot reach/],
-      [["suspend-caller", "alice"], 1, /a caller is api_key:/],
+      [["suspend-caller", "alice"], 1, /a caller must be api_key:/],
       [["suspend-name", "user:alice"], 2, /is a user/],
       [["devices", "agent:assistant"], 2, /is an agent/],
       [["devices", `user:~${"a".repeat(43)}`], 1, /is the hash of an id/],

@@ -117,7 +117,7 @@ describe("the commands that call the agent", () => {
       assert.equal(code, 1);
       assert.match(
         stderr,
-        /^error: .* can no longer be read: it has the part "agentStore"\. Use the build that made it\n$/,
+        /^error: .* can no longer be read: it contains the part "agentStore"\. Use the build that created it\n$/,
       );
     }
     assert.deepEqual(new Set(calls), new Set(["status"]));

@@ -100,7 +100,7 @@ describe("rate limits by address and agent", () => {
       details.map(({ typeUrl }) => typeUrl.split("/")[1]),
       ["google.rpc.ErrorInfo", "google.rpc.RetryInfo"],
     );
-    const [, delayMs] = /^the request limit is reached; retry in (\d+) ms$/.exec(message);
+    const [, delayMs] = /^the request limit was reached; retry in (\d+) ms$/.exec(message);
     assert.equal(Number(answer.headers["retry-after"]), Math.ceil(delayMs / 1000));
     await client.health.check({}, caller);
     await client.configuration.getConfiguration({}, caller);

@@ -136,7 +136,7 @@ describe("a reshard", () => {
       await killAndPost("during the copy");
       assert.match(
         (await runOperator(url, ["status"])).stdout,
-        /^warning: a reshard is copying, .* run `reshard 4` again, or the deployment gives it up after an hour$/m,
+        /^warning: a reshard is copying data, .* run `reshard 4` again, or the deployment will abort it after an hour$/m,
       );
       await reshardUntil(url, 4, "catching-up");
       // These rows are not in the snapshot.
@@ -188,7 +188,7 @@ describe("a reshard", () => {
     await post("while a page is on its way");
     const survivor = await runUntil(2, { shard: "shard-0", step: "Send" });
     await runtime.restart();
-    assert.match((await survivor.ended).stdout, /has 2 shards now. This command paused publishes for/);
+    assert.match((await survivor.ended).stdout, /now has 2 shards. This command paused publishes for/);
 
     // In the pause, only the command dies. The deployment may also give up there, so the command runs again.
     (await runUntil(4, { shard: "shard-1", step: "Drain", times: 1 })).kill();
@@ -239,7 +239,7 @@ describe("a reshard", () => {
     const deployment = await Deployment.start({ shards: 2, variables: OPERATOR });
     context.after(() => deployment.stop());
     const errorOf = async (...words) => (await runOperator(deployment.url, words)).stderr;
-    assert.match(await errorOf("reshard", "3", "--yes"), /has 2 shards, and can only go to a multiple/);
+    assert.match(await errorOf("reshard", "3", "--yes"), /has 2 shards, and the new count must be a multiple/);
     assert.match(await errorOf("reshard", "128", "--yes"), /64/);
     assert.match(await errorOf("reshard", "4"), /needs confirmation/);
     await reshardOnce(deployment.url, 4);

@@ -70,7 +70,7 @@ test("Ctrl-C is answered at once and only once, while the running step still tak
     return copied(0);
   });
   await assert.rejects(interrupted, /interrupted/);
-  assert.deepEqual(answers, ["Stopping after the present step."]);
+  assert.deepEqual(answers, ["Stopping after the current step."]);
 });
 
 for (const [what, happen] of Object.entries({
@@ -94,7 +94,7 @@ test("Ctrl-C ends the retries of an outage; if giving up fails too, the advice i
     throw new TemporaryFailure("cannot reach it");
   };
   const failed = run(step, () => assert.fail("shard-1 does not answer"));
-  await assert.rejects(failed, /does not answer\n.*Run `abort-reshard` to give up.$/);
+  await assert.rejects(failed, /does not answer\n.*Run `abort-reshard` to abort it.$/);
 });
 
 test("Ctrl-C after the switch says that it is too late", async () => {
@@ -102,7 +102,7 @@ test("Ctrl-C after the switch says that it is too late", async () => {
     pressCtrlC();
     return { stage: "pruning", deleted: 0 };
   };
-  await assert.rejects(run(step, assert.fail), /interrupted. It is too late to give up/);
+  await assert.rejects(run(step, assert.fail), /interrupted. It is too late to abort/);
 });
 
 test("it shows each stage and the time left, and does not count the copy as a pause", async (context) => {
@@ -118,8 +118,8 @@ test("it shows each stage and the time left, and does not count the copy as a pa
     "Copied 25 %",
     "Copied 50 %; about 20 s left",
     "Catching up; about 3,000 changed rows left",
-    "Copying the last changes, which ends with a pause",
-    "The new shards serve. The old ones have deleted 1,200 copied envelopes",
+    "Copying the last changes; publishes will pause at the end",
+    "The new shards are serving; deleted 1,200 copied envelopes from the old ones",
     "Done",
   ]);
   assert.equal(json.pausedMs, 700);
@@ -138,7 +138,7 @@ test("a long pause is shown, and includes the time between its calls", async (co
 test("the copy outlasts outages of less than an hour each, which do not count for the time left", async (context) => {
   const steps = [copied(0), ...outage(59), copied(100), ...outage(59), copied(200), copied(300), { stage: "done" }];
   const { lines } = await runScript(context, steps, 60_000);
-  assert.equal(lines[1], "Trying again, for up to an hour: cannot reach it");
+  assert.equal(lines[1], "Retrying for up to an hour: cannot reach it");
   assert.equal(lines.at(-2), "Copied 30 %; about 7 min left");
 });
 
@@ -149,7 +149,7 @@ test("an outage of an hour ends the command", async (context) => {
 
 test("a refusal keeps the copy, and says so", async (context) => {
   const refused = runScript(context, [copied(0), new Refusal("changes come too fast")]);
-  await assert.rejects(refused, /too fast\nPublishes are served. The deployment keeps the copy for an hour/);
+  await assert.rejects(refused, /too fast\nPublishes are being served. The deployment keeps the copy for an hour/);
 });
 
 test("each request says whether a long pause is accepted, and a repeat names its reshard", async () => {
@@ -213,7 +213,7 @@ test("after an abort that broke off, status says so, and a new reshard asks firs
   const deployment = { call: async (command) => (command === "status" ? found : assert.fail(command)) };
   assert.match(
     (await status({ deployment })).json.warnings.join(),
-    /^giving up a reshard has not finished.* keeps trying$/,
+    /^a reshard is still being aborted.* will keep retrying$/,
   );
   const confirm = () => Promise.reject(new Error("not confirmed"));
   await assert.rejects(reshard({ deployment, argument: "64", confirm }), /not confirmed/);
@@ -223,7 +223,7 @@ test("status tells the copy, the pause and the clean-up apart", async () => {
   for (const [state, shards, warning] of [
     ["copying", 1, /^a reshard is copying/],
     ["paused", 1, /^a reshard has paused publishes/],
-    ["pruning", 2, /finishes it by itself$/],
+    ["pruning", 2, /cleaning up the old shards.* will finish on its own$/],
   ]) {
     const objects = [{ name: "shard-0", state, bytes: 1_000, error: null, reshardTo: 2 }];
     const found = { shards, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
@@ -235,5 +235,5 @@ test("status says that a full shard refuses envelopes", async () => {
   const objects = [{ name: "shard-0", state: "serving", bytes: 1 << 20, error: null }];
   const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
   const { json } = await status({ deployment: { call: async () => found } });
-  assert.deepEqual(json.warnings, ["shard-0 has used all of its 1.0 MiB, and refuses new envelopes"]);
+  assert.deepEqual(json.warnings, ["shard-0 has used all of its 1.0 MiB and is rejecting new envelopes"]);
 });

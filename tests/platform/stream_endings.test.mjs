@@ -73,11 +73,14 @@ describe("streams through the gateway", () => {
     const leaving = await duplex.open(deployment.url);
     const staying = await duplex.open(deployment.url);
     leaving.leave();
-    assert.match(await lineOf(leaving), /^[\d-]+T[\d:.]+Z gateway info: .*: CANCELLED: the client left$/);
+    assert.match(
+      await lineOf(leaving),
+      /^[\d-]+T[\d:.]+Z gateway info: .*: CANCELLED: the client cancelled or disconnected$/,
+    );
     await deployment.killRuntime();
     assert.match(
       await lineOf(staying),
-      /^[\d-]+T[\d:.]+Z gateway error: .*: UNAVAILABLE: the backend went away.*unknown: \w+/,
+      /^[\d-]+T[\d:.]+Z gateway error: .*: UNAVAILABLE: the backend disconnected.*unknown: \w+/,
     );
     staying.leave();
   });

@@ -85,7 +85,10 @@ describe("conclave bundle", () => {
       await user.run(0, "bundle", NAMED, "--secret=CONCLAVE_OPERATOR_TOKN"),
       /warning: CONCLAVE_OPERATOR_TOKN/,
     );
-    assert.match(await user.run(1, "bundle", NAMED, "--var=CONCLAVE_AUTH_ENABLED=true"), /nobody could be admitted/);
+    assert.match(
+      await user.run(1, "bundle", NAMED, "--var=CONCLAVE_AUTH_ENABLED=true"),
+      /every caller would be rejected/,
+    );
     assert.doesNotMatch(
       await user.run(0, "bundle", NAMED, "--var=CONCLAVE_AUTH_ENABLED=true", "--secret=CONCLAVE_AUTH_API_KEY_app"),
       /warning/,
@@ -98,7 +101,7 @@ describe("conclave bundle", () => {
       process.execPath,
       "--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'darwin'})",
     ];
-    assert.match(await finished(user.start(["bundle", NAMED], onMac), 1), /make it on Linux/);
+    assert.match(await finished(user.start(["bundle", NAMED], onMac), 1), /build it on Linux/);
     user.unpack(GATEWAY_PACKAGE);
     assert.match(await user.run(2, "bundle"), /--var CONCLAVE_IDENTIFIER=/);
     assert.match(await user.run(2, "bundle", NAMED, "--state=data"), /absolute path/);
@@ -107,7 +110,10 @@ describe("conclave bundle", () => {
       /--secret CONCLAVE_REGISTRY_SEED/,
     );
     assert.match(await user.run(2, "bundle", NAMED, "--secret=CONCLAVE_REGISTRY_SEED=x"), /takes no value/);
-    assert.match(await user.run(1, "bundle", NAMED, "--var=CONCLAVE_SHARD=2"), /CONCLAVE_SHARD: is not a variable/);
+    assert.match(
+      await user.run(1, "bundle", NAMED, "--var=CONCLAVE_SHARD=2"),
+      /CONCLAVE_SHARD: is not a recognised variable/,
+    );
     assert.deepEqual(fs.readdirSync(user.folder), ["node_modules"]);
   });
 });

@@ -164,7 +164,7 @@ describe("conclave check, on the plain backend", () => {
     t.after(() => fs.rmSync(user.file(".conclave/secrets"), { recursive: true }));
     const output = await finished(start({}, backend.url));
     assert.match(output, /^post +ok +first \d+ ms[^]*^webhook +skipped +needs --agent[^]*^6 ok, 0 failed, 2 skipped/m);
-    assert.match(output, /backend \d+\.\d+\.\d+[^]*the name check-\w+, which stays taken/);
+    assert.match(output, /backend \d+\.\d+\.\d+[^]*the name check-\w+, which stays registered/);
   });
 
   test("names a wrong credential, and an address at which nothing listens", async () => {

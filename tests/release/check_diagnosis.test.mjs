@@ -17,7 +17,7 @@ test("one answer proves a known fault, in any step, and even if a retry got past
     ["cpu-limit", http(503, '<span class="cf-error-code">1102</span>')],
     ["cpu-limit", grpc(14, "Durable Object exceeded its CPU time limit and was reset.")],
     ["daily-limit", http(429, "<h1>Error 1027</h1>")],
-    ["daily-limit", grpc(14, "the store failed: Exceeded allowed rows written in Durable Objects free tier.")],
+    ["daily-limit", grpc(14, "storage failed: Exceeded allowed rows written in Durable Objects free tier.")],
     ["rate-limit", http(429, '{"status":429,"error_code":1015}')],
     ["blocked", http(403, "error code: 1010")],
     ["blocked", http(403, "<h1>Sorry, you have been blocked</h1>")],

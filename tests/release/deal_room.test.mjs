@@ -64,7 +64,7 @@ describe("a dispute in the deal room", () => {
     errors.push(watch(page, user));
     page.on("dialog", (dialog) => dialog.accept());
     await page.goto(url);
-    await page.getByLabel("Your mail address").fill(user);
+    await page.getByLabel("Your email address").fill(user);
     await press(page, "Sign in");
     return page;
   }
@@ -86,7 +86,7 @@ describe("a dispute in the deal room", () => {
   test("the first post causes a mail, and support sees it with its time before it is certified", async () => {
     ann = await signIn(ANN, app.origin);
     await ann.getByLabel("What is it about?").fill("A logo for the bakery");
-    await ann.getByLabel("The other person's mail address").fill(BEN);
+    await ann.getByLabel("The other person's email address").fill(BEN);
     await press(ann, "Open the deal");
     await ann.getByText("must open the deal once").waitFor();
     link = ann.url();
@@ -116,8 +116,8 @@ describe("a dispute in the deal room", () => {
     await say(ann, "Any news?");
     await say(ann, "It is Friday. I cancel.");
     const record = await recordOf("I cancel");
-    assert.match(record, /Nothing shows yet that the browser of ben@example.org got it/);
-    assert.doesNotMatch(record, /Not certified|dates it earlier/);
+    assert.match(record, /There is no evidence yet that ben@example.org's browser received this/);
+    assert.doesNotMatch(record, /Not certified|claims an earlier date/);
     assert.doesNotMatch(await recordOf("Any news?"), /silent/);
     await eventually("Ben's next mail", () => mailsTo(BEN) > mails);
   });
@@ -137,7 +137,7 @@ describe("a dispute in the deal room", () => {
       },
       [current, witnesses[0], Date.now() - 2 * DAY_MS],
     );
-    assert.match(await recordOf("Here is the logo"), /Its author dates it earlier/);
+    assert.match(await recordOf("Here is the logo"), /The author claims an earlier date/);
     assert.deepEqual((await support.locator("li .text").allInnerTexts()).slice(-2), [
       "It is Friday. I cancel.",
       "Here is the logo.",
@@ -147,7 +147,7 @@ describe("a dispute in the deal room", () => {
   test("a block hides nothing: the record shows that the blocker's browser got the post", async () => {
     await say(ann, "I have blocked you, and got nothing.");
     await recordOf("I have blocked you");
-    assert.match(await recordOf("Here is the logo"), /The browser of ann@example.org had it by/);
+    assert.match(await recordOf("Here is the logo"), /shows that ann@example.org's browser had this by/);
   });
 
   test("after a cleared browser the deal goes on, both pages show the old conversation as ended, and support has both", async () => {
@@ -168,7 +168,7 @@ describe("a dispute in the deal room", () => {
     await recordOf("You did.");
     const [first, second] = await support.getByRole("region").allInnerTexts();
     assert.match(first, /1 of 2, ended.*Here is the logo/s);
-    assert.match(second, /ann@example.org used another browser.*I never got a logo/s);
+    assert.match(second, /ann@example.org switched to a different browser.*I never got a logo/s);
 
     const file = await (await call(ANN, "GET", "/exports/1")).blob();
     const { verdict, result } = await checkExport(file);
@@ -203,7 +203,7 @@ describe("a dispute in the deal room", () => {
     /** Opens the deal on a device that is not in it, until the Registry lists that device first. */
     async function glance(page) {
       await page.goto(room);
-      await page.getByText("Its messages go to another browser").waitFor();
+      await page.getByText("Its messages go to one of your other browsers").waitFor();
       await eventually("the Registry's note", () => page.evaluate(() => window.isLastUsed()));
       await leave(page);
     }
@@ -217,7 +217,7 @@ describe("a dispute in the deal room", () => {
     await say(laptop.ann, "Hello again.", "sent");
     await say(laptop.ann, "A sign for 90 EUR?", "sent");
     await noticeOf(laptop.ann, "awaited", BEN);
-    await noticeOf(laptop.ann, "awaited", /needs? you online again/);
+    await noticeOf(laptop.ann, "awaited", /need to be online again/);
     await hasMovedTo(1);
 
     // Tuesday: Ben has only his phone, and Ann follows him there.
@@ -226,7 +226,7 @@ describe("a dispute in the deal room", () => {
     await glance(phone.ben);
     await laptop.ann.reload();
     await noticeOf(laptop.ann, "moved", BEN);
-    await press(laptop.ann, "Begin a new conversation");
+    await press(laptop.ann, "Start a new conversation");
     await laptop.ann.getByRole("region", { name: "The conversation so far" }).waitFor();
     await say(laptop.ann.locator("main > .conclave-chat"), "Are you on your phone?", "sent");
     await phone.ben.goto(room);
@@ -258,8 +258,8 @@ describe("a dispute in the deal room", () => {
     await recordOf("Is it ready?");
     assert.equal(await support.getByText("Not certified").count(), 0);
     assert.deepEqual(await support.locator("section > p > mark").allInnerTexts(), [
-      `${ANN} wrote to another browser of ${BEN} than the deal had before.`,
-      `${ANN} used another browser than the deal had before, or a cleared one.`,
+      `${ANN} wrote to ${BEN} on a different browser from the one previously used for this deal.`,
+      `${ANN} switched to a different browser, or cleared the previous one.`,
     ]);
     await Promise.all([support.goto(link), ben.goto(link)]);
   });
@@ -288,7 +288,7 @@ describe("a dispute in the deal room", () => {
 
   test("a closed deal keeps its record, and a deleted one is gone", async () => {
     await press(support, "Close the deal");
-    await support.getByText("It was closed").waitFor();
+    await support.getByText("The deal was closed on").waitFor();
     assert.equal(await support.getByRole("listitem").count(), 9);
     await ben.reload();
     await ben.getByText("Support has closed this deal").waitFor();

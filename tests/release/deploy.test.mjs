@@ -64,7 +64,7 @@ describe("conclave deploy", () => {
     assert.deepEqual(cloudflare.uploads, []);
     deploy.process.stdin.end("deploy\n");
     const output = await finished(deploy);
-    assert.match(output, /cannot move/);
+    assert.match(output, /cannot be moved/);
     assert.match(output, /conclave check https:\/\/chat\.example\.workers\.dev\/conclave/);
 
     const [upload] = cloudflare.uploads;
@@ -137,7 +137,7 @@ describe("conclave deploy", () => {
   test("replaces a Worker without Conclave only when told to, and never guesses the account", async () => {
     configure(WITH_CREDENTIALS);
     cloudflare.worker = { bindings: [] };
-    assert.match(await user.run(1, "deploy"), /add --yes[^]*Worker named "chat", without Conclave/);
+    assert.match(await user.run(1, "deploy"), /add --yes[^]*Worker named "chat" that does not use Conclave/);
     delete user.env.CLOUDFLARE_ACCOUNT_ID;
     cloudflare.accounts.push({ id: "b".repeat(32), name: "Work" });
     assert.match(await user.run(1, "deploy", "--yes"), /set `account_id`[^]*b{32} {2}Work/);
@@ -188,7 +188,7 @@ describe("conclave deploy", () => {
 
   test("says what is wrong before it uploads", async () => {
     assert.match(await finished(user.start(["deploy"], [OLDEST_NODE]), 1), /needs Node 22/);
-    assert.match(await user.run(1, "deploy"), /no wrangler\.jsonc; `conclave init` makes/);
+    assert.match(await user.run(1, "deploy"), /no wrangler\.jsonc found in this folder; run `conclave init`/);
     user.write("wrangler.jsonc", '{ "name": ');
     assert.match(await user.run(1, "deploy"), /error: wrangler cannot read .*wrangler\.jsonc:1/);
     configure({});

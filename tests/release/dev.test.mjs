@@ -93,7 +93,7 @@ describe("conclave dev", () => {
     const url = await ready(dev);
     const { port } = new URL(url);
     assert.match(await user.run(1, "dev", "--port", port), /^error: port \d+ is in use: .*--port.*\n$/);
-    assert.match(await user.run(1, "dev"), /uses the data in \.conclave\/state/);
+    assert.match(await user.run(1, "dev"), /is using the data in \.conclave\/state/);
     process.kill(
       fs
         .readdirSync(user.file(".conclave/state/processes"))

@@ -167,15 +167,18 @@ test("a post and its file outlast the server, their author's browser and 400 day
   fs.rmSync(machine.file(STATE), { recursive: true });
   await start(pastWorker);
   const first = await arrive(BEN, /failed|offline|waiting/);
-  await first.getByRole("alert").getByText("The service is unavailable for now. This page keeps trying.").waitFor();
+  await first
+    .getByRole("alert")
+    .getByText("The service is currently unavailable. This page will keep trying.")
+    .waitFor();
   await send(ben, "During the outage");
-  assert.match(await follow("status", 3), /waits for a restore/);
+  assert.match(await follow("status", 3), /waiting for a restore/);
 
   // Restore. The backend serves again, and the agent has lost its key.
   assert.match(await follow("restore", 3), /formerly: \["assistant"\]/);
   const second = await arrive(USER, "online");
   await press(second, "Write to the assistant");
-  await second.getByRole("alert").getByText("The assistant is unavailable for now. Try again later.").waitFor();
+  await second.getByRole("alert").getByText("The assistant is currently unavailable. Try again later.").waitFor();
   assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*formerly: \["assistant"\]/);
   const [token] = /CONCLAVE_OPERATOR_TOKEN=\S+/.exec(machine.read(".dev.vars"));
   const checking = machine.shell(`${token} node node_modules/conclave/conclave.mjs check $CONCLAVE_URL/conclave`);

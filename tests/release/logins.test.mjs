@@ -162,7 +162,7 @@ describe("the starter with a cookie that holds the user and its own expiry", () 
     await signedInAs(ERIN, async () => {
       await Promise.race([press(page, "Send"), shows(page, "failed")]);
       await shows(page, "failed");
-      await page.getByText("Your login is no longer accepted").first().waitFor();
+      await page.getByText("Your login is no longer valid. Reload").first().waitFor();
     });
   });
 });
@@ -273,6 +273,6 @@ describe("the starter with oidc-provider", () => {
     // A headless tab is always visible, so it gets the event by hand.
     await page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
     await shows(page, "failed");
-    await page.getByText("Your login is no longer accepted").first().waitFor();
+    await page.getByText("Your login is no longer valid. Reload").first().waitFor();
   });
 });

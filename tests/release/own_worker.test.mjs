@@ -209,7 +209,7 @@ describe("the backend in an app's own Worker", () => {
   test("a call is refused and logged if authenticate throws, or names no valid user", async () => {
     assert.equal(await codeWith({ cookie: "session=throws" }), Code.Unavailable);
     assert.equal(await codeWith({ cookie: `session=${"x".repeat(257)}` }), Code.Internal);
-    await until("the log line", () => app.logs().some((line) => line.includes("`authenticate` has failed")));
+    await until("the log line", () => app.logs().some((line) => line.includes("`authenticate` failed")));
   });
 
   test("the Worker suspends a user, and lifts that", async () => {
@@ -285,7 +285,7 @@ describe("the backend in an app's own Worker", () => {
     assert.equal((await failure(() => connect(backend.url).router.getInstance({}))).code, Code.Unavailable);
     await assert.rejects(
       testing.startBackend({ vars: { CONCLAVE_SHARDS: "0" } }),
-      /does not serve[^]*CONCLAVE_SHARDS: /,
+      /is not serving[^]*CONCLAVE_SHARDS: /,
     );
     await assert.rejects(testing.startApp({ variables: {} }), /no option `variables`/);
   });

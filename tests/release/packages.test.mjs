@@ -118,7 +118,7 @@ describe("the release", () => {
         name,
       );
     }
-    assert.match(await user.run(2, "serve"), /there is no command "serve"/);
+    assert.match(await user.run(2, "serve"), /unknown command "serve"/);
   });
 
   test("init writes nothing over a user's files, from a damaged release, or without a release", async () => {

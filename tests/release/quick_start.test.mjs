@@ -194,7 +194,7 @@ describe("the quick start", () => {
     await press(cem, "Write to the assistant");
     await cem.getByRole("textbox", { name: "Message" }).waitFor();
     await cem.evaluate((hash) => (location.hash = hash), new URL(ann.url()).hash);
-    await cem.getByText("The link may be meant for somebody else").waitFor();
+    await cem.getByText("The link may be meant for someone else").waitFor();
     await cem.getByRole("textbox", { name: "Message" }).waitFor({ state: "hidden" });
   });
 
@@ -277,7 +277,7 @@ describe("the quick start", () => {
   test("the operator's command finds the assistant with the token that init has made, and keeps that on this machine", async () => {
     assert.match(await user.run(0, "operate", "status", "--url", `${origin}/conclave`), /^Agent +works$/m);
     const devices = await user.run(0, "operate", "devices", "user:nobody", "--url", `${origin}/conclave`);
-    assert.match(devices, /^user:nobody has no device/);
+    assert.match(devices, /^user:nobody has no devices/);
     assert.match(await user.run(1, "operate", "status", "--url", "https://example.org"), /no token for https:/);
   });
 

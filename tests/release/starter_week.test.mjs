@@ -13,7 +13,7 @@ import { StarterApp } from "../support/starter_app.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
-const BEGIN_AGAIN = "Begin a new conversation";
+const BEGIN_AGAIN = "Start a new conversation";
 /** Each look at a user's devices is a call to the Registry. */
 const LOOKUP_POLL_MS = 250;
 
@@ -158,7 +158,7 @@ async function assertExplained(device) {
     const named = reason.match(/\w+@example\.org/g) ?? [];
     assert.ok(away.length > 0 && named.every((email) => away.includes(email)), shown);
     assert.ok(
-      /needs you online/i.test(outcome) ? /you online again|another device/.test(notices) : named.length > 0,
+      /need to be online/.test(outcome) ? /need to be online again|a different device/.test(notices) : named.length > 0,
       shown,
     );
   }
@@ -211,7 +211,7 @@ test("Tuesday: a first post waits for Cem's laptop, he takes his phone, and Ben 
   await cem.phone.becomesFirst();
   await step(async () => {
     await ben.laptop.open();
-    await ben.laptop.page.getByText(/cem@.* another device.* cannot be withdrawn/).waitFor();
+    await ben.laptop.page.getByText(/cem@.* a different device.* cannot be withdrawn/).waitFor();
   });
   await ben.laptop.begin(BEGIN_AGAIN);
   await step(() => ben.laptop.send("Trying your phone"));
@@ -234,7 +234,7 @@ test("Wednesday: among four, Ann is told that her bid needs her again, and close
   await step(async () => {
     await ann.laptop.send("Good morning");
     await ann.laptop.send("I bid 500");
-    await ann.laptop.explains("I bid 500", /needs? you online/i);
+    await ann.laptop.explains("I bid 500", /need to be online/);
     await dan.laptop.explains("Good morning", /ben@.*cem@|cem@.*ben@/);
     await dan.laptop.says("I bid 500", /Waiting for/);
   });
@@ -259,7 +259,7 @@ test("Thursday: the others certify her greeting and a lower bid, and see that he
 test("Friday: her phone sends her to the laptop, and there her bid is certified", async () => {
   await step(async () => {
     await ann.phone.open(dan.laptop.page.url());
-    await ann.phone.page.getByText("on another of your devices").waitFor();
+    await ann.phone.page.getByText("on one of your other devices").waitFor();
   });
   await ann.phone.close();
   await step(async () => {

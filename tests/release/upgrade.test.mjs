@@ -95,9 +95,9 @@ for (const { versions, fixture, install, draft } of [...published, rehearsal]) {
     });
 
     test("an old export is still valid, but open-ended because no other member confirmed it", async () => {
-      assert.match(await verify(6, expected.exported), /by the word of alice only/);
+      assert.match(await verify(6, expected.exported), /according to alice only/);
       // A bare history also lacks a date, which is a warning.
-      assert.match(await verify(5, expected.bare), /Nobody signed where this file ends/);
+      assert.match(await verify(5, expected.bare), /No one has signed to confirm where this file ends/);
     });
   });
 

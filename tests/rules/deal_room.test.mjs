@@ -139,7 +139,7 @@ test("replaced texts use up only their author's room, and the page says so", () 
     lastNotes(record).flatMap(({ hash, json }) => (json ? hash : [])),
     ["replaced", "hers"],
   );
-  assert.match(pageOf([dropped])[0], /not kept this text, because Ben/);
+  assert.match(pageOf([dropped])[0], /not keep this text, because Ben/);
 });
 
 test("an announced text has the mark of a disguise, and none about the posts that it names", () => {
@@ -158,7 +158,7 @@ test("a post is dated by the backend, however late the witness has read it", () 
   const cancel = post("first", "ann", "I cancel");
   cancel.content.push({ type: "data", value: { conclave: "context", at: DAY_MS, after: null } });
   const note = record.onPost(cancel, false, DAY_MS + 500_000);
-  const isBlamed = (receivedAt) => pageOf([{ ...note, receivedAt }])[0].includes("That date is false");
+  const isBlamed = (receivedAt) => pageOf([{ ...note, receivedAt }])[0].includes("that date is false");
   assert.deepEqual([DAY_MS, undefined, note.seenAt].map(isBlamed), [false, false, true]);
 });
 
@@ -231,6 +231,6 @@ test("the page does not wait for a retired device, and still names its user", ()
   const awaiting = (step, ...members) =>
     supportHtml({ report, awaited: { for: step, members }, devices: DEVICES, users: ["Ann", "Ben"] });
   assert.match(awaiting("signatures", "ben"), /device of Ben was retired, and has failed to sign a post/);
-  assert.doesNotMatch(awaiting("proposal", "ben"), /waits/);
-  assert.match(awaiting("signatures", "ann", "ben"), /waits for Ann to sign/);
+  assert.doesNotMatch(awaiting("proposal", "ben"), /waiting/);
+  assert.match(awaiting("signatures", "ann", "ben"), /waiting for Ann to sign/);
 });

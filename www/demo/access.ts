@@ -20,7 +20,7 @@ export async function withAccess<T>(open: () => Promise<T>): Promise<T> {
       return opened;
     } catch (failure) {
       if (!(failure instanceof ConclaveError && failure.code === "unauthenticated")) throw failure;
-      const problem = credential === undefined ? "This server is private." : "The server refused that key.";
+      const problem = credential === undefined ? "This server is private." : "The server rejected that key.";
       credential = prompt(`${problem} Enter the access key from its operator:`)?.trim() || undefined;
       if (credential === undefined) throw failure;
     }

@@ -12,7 +12,8 @@ export function othersIn(address: string, own: string): string[] {
 }
 
 /** The naming rule as shown to users. */
-export const NAME_RULE = "3 to 32 lower-case letters, digits and single hyphens between them, such as alice";
+export const NAME_RULE =
+  "3 to 32 lower-case letters or digits, with single hyphens allowed between them, such as alice";
 
 const NAME = /^(?=.{3,32}$)[a-z0-9]+(-[a-z0-9]+)*$/;
 const MEMBERS_MAX = 32;
@@ -28,9 +29,9 @@ export function parseOthers(text: string, own: string): string[] {
   const others = [...new Set(names)].filter((name) => name !== "" && name !== own);
   const wrong = others.find((name) => !NAME.test(name));
   if (wrong !== undefined)
-    throw new Error(`"${wrong}" is not a name. A name has ${NAME_RULE}. Put commas between names.`);
-  if (others.length === 0) throw new Error("Name somebody other than yourself.");
+    throw new Error(`"${wrong}" is not a valid name. Use ${NAME_RULE}. Separate names with commas.`);
+  if (others.length === 0) throw new Error("Enter a name other than your own.");
   if (others.length >= MEMBERS_MAX)
-    throw new Error(`A conversation has at most ${MEMBERS_MAX} members, including you.`);
+    throw new Error(`A conversation can have up to ${MEMBERS_MAX} members, including you.`);
   return others;
 }

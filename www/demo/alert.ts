@@ -5,22 +5,22 @@ import { byId, element } from "../shared/dom.js";
 /** Advice for the errors that a user can fix, by error code. */
 const ADVICE: Readonly<Record<string, string>> = {
   "name-taken":
-    "This name is taken. Choose another. A name of your own is lost with the browser's data, which held its key.",
+    "This name is taken. Choose another. If it was yours, its key was lost when the browser's data was cleared.",
   unauthenticated: "This server is private. Ask its operator for the access key, and try again.",
   "not-admitted": "The operator does not allow this name. Choose another.",
-  "resource-exhausted": "A limit of this server is reached. Try again later.",
+  "resource-exhausted": "This server has reached one of its limits. Try again later.",
   "unknown-agent": "There is no such member yet. Open it in another window first.",
-  "invalid-address": "Name 1 to 31 other members, each once, and by a name that a member can have.",
-  "network-unavailable": "The server can not be reached. Try again when it can.",
+  "invalid-address": "Enter 1 to 31 other members. Each name must be valid and appear only once.",
+  "network-unavailable": "The server cannot be reached. Try again later.",
   "store-locked": "This member is open in another window of this browser. Close it there, or open another member here.",
   "registry-untrusted":
-    "Another deployment answers at this address than the one this member belongs to. Open a member of another name.",
+    "This member belongs to a different deployment from the one now at this address. Choose another name.",
   "store-unavailable":
-    "This browser does not let the page store anything, so a member can not be kept here. The page needs https or localhost.",
-  "invalid-file": "This file is incomplete or was changed. Get it again from where it came.",
-  "already-exists": "This file was already used here. Open the member by its name, and delete the file.",
+    "This browser does not let the page store data, so it cannot keep a member here. The page requires HTTPS or localhost.",
+  "invalid-file": "This file is incomplete or has been modified. Get a new copy from its source.",
+  "already-exists": "This file has already been used here. Open the member by name, and delete the file.",
   "quota-exceeded": "The browser's storage is full.",
-  "newer-schema": "A newer version of this page wrote this member's store. Reload the page.",
+  "newer-schema": "This member's data was saved by a newer version of this page. Reload the page.",
 };
 
 /** Shows a failure until it is dismissed or the next one comes. */

@@ -20,7 +20,7 @@ export function invitation(address: Address): HTMLElement {
     "Second window",
   );
   const text = address.startsWith("group:")
-    ? "A room’s members are fixed, so your friend begins a new room with all four of you."
-    : "Send a friend the link, or be both people.";
+    ? "A room’s members are fixed, so your friend will start a new room with all four of you."
+    : "Send the link to a friend, or play both parts yourself.";
   return section("Invite a real person", hint(text), element("div", { class: "row" }, copy, second), outcome);
 }

@@ -74,8 +74,7 @@ async function begin(): Promise<void> {
   } finally {
     if (waiting.isConnected) showStart(name);
   }
-  const question =
-    "This link names a member that is not in this browser. Do you want to register the name below? Then choose Open.";
+  const question = "This link is for a member that is not in this browser. To register the name below, choose Open.";
   content
     .querySelector(".start form")
     ?.prepend(element("p", { role: "status", "data-testid": "link-question" }, question));

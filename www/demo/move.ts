@@ -9,11 +9,13 @@ import { forget } from "./remembered.js";
 
 /** Builds the form that ends an open agent and downloads its file. */
 export function moveForm(endpoint: Endpoint): HTMLElement {
-  const form = passphraseForm("move", "End here and download", async (passphrase) => {
+  const form = passphraseForm("move", "Download and stop using here", async (passphrase) => {
     download(await endpoint.move(passphrase), `${endpoint.name}.conclave`);
   });
   form.prepend(
-    hint("This ends the member in this browser for good. The file is not a backup: use it once, in one other browser."),
+    hint(
+      "This member will permanently stop working in this browser. The file is not a backup: use it once, in one other browser.",
+    ),
   );
   return folded("move", "Move to another browser", form);
 }
@@ -39,15 +41,21 @@ export function movedPage(name: string, onDone: () => void): HTMLElement {
     download(await Endpoint.recreateTransferFile(store, passphrase), `${name}.conclave`);
   });
   form.prepend(
-    hint("Only if the member has not arrived anywhere: did the download fail, or did you forget the passphrase?"),
+    hint(
+      "Only do this if the member has not been opened anywhere else, for example because the download failed or you forgot the passphrase.",
+    ),
   );
   const remove = element(
     "button",
     { type: "button", "data-testid": "moved-delete" },
-    "It has arrived: delete its data here",
+    "The move worked: delete the data here",
   );
   remove.addEventListener("click", () => {
-    if (!confirm(`Delete the key and history of ${name} from this browser? You cannot download the file again.`))
+    if (
+      !confirm(
+        `Delete the key and history of ${name} from this browser? You will not be able to download the file again.`,
+      )
+    )
       return;
     Endpoint.reset(store)
       .then(() => forget(name))

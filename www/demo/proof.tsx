@@ -45,14 +45,18 @@ function proof(entry: HistoryEntry, check: () => Promise<ExportVerification>): r
   for (const [name, hash, testId] of hashes) {
     list.append(
       element("dt", {}, name),
-      element("dd", { "data-testid": testId }, hash === null ? "nothing: the first post" : element("code", {}, hash)),
+      element(
+        "dd",
+        { "data-testid": testId },
+        hash === null ? "none (this is the first post)" : element("code", {}, hash),
+      ),
     );
   }
   return [
     element(
       "p",
       { class: "quiet" },
-      `This is the proof of post ${entry.position + 1}. In a group of four or more, a slow member may be missing from it.`,
+      `This is the proof for post ${entry.position + 1}. In a group of four or more, it may not include a member who was slow to respond.`,
     ),
     ...verifier(check),
     list,

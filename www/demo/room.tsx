@@ -51,7 +51,7 @@ export class Room {
     this.#drawList = drawIn(list, endpoint);
     this.#drawChat = drawIn(this.#chat, endpoint);
     const advice = hint(
-      "Choose a conversation, enter a name under “Talk to”, or open a second window and be both people.",
+      "Choose a conversation, enter a name under “Talk to”, or open a second window and play both parts.",
     );
     this.#main.append(element("div", { class: "unselected" }, element("h2", {}, "Who will you talk to?"), advice));
     const who = element(
@@ -130,7 +130,7 @@ export class Room {
         const found = await Promise.all(others.map((name) => this.#endpoint.isRegistered(`agent:${name}`, { signal })));
         const unknown = others.filter((_, index) => !found[index]).join(" or ");
         if (unknown !== "")
-          throw new Error(`There is nobody called ${unknown}. Check the name, or open it in another window first.`);
+          throw new Error(`There is no one called ${unknown}. Check the name, or open it in another window first.`);
       }
       this.#show(address);
       return true;
@@ -172,8 +172,8 @@ export class Room {
       "form",
       { "data-testid": "members-form" },
       element("label", { for: "members" }, "Talk to"),
-      element("div", { class: "row" }, input, element("button", { "data-testid": "members-submit" }, "Begin")),
-      element("p", { id: "members-hint", class: "hint" }, "One name, or several with commas between them."),
+      element("div", { class: "row" }, input, element("button", { "data-testid": "members-submit" }, "Start")),
+      element("p", { id: "members-hint", class: "hint" }, "One name, or several separated by commas."),
     );
     form.addEventListener("submit", async (event) => {
       event.preventDefault();

@@ -21,7 +21,7 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
     element(
       "p",
       { class: "hint" },
-      "Compare all digits, or the whole picture, in person or on a call. If they are the same, you have each other's real keys.",
+      "Compare every digit, or the whole picture, in person or on a call. If they match, you have each other's real keys.",
     ),
     numbers,
   );

@@ -39,7 +39,7 @@ export function startPage(
     { "data-testid": "name-form" },
     element("label", { for: "name" }, "Your name"),
     element("div", { class: "row" }, input, submit),
-    element("p", { id: "name-hint", class: "hint" }, `${NAME_RULE}. It is yours from then on, in this browser.`),
+    element("p", { id: "name-hint", class: "hint" }, `${NAME_RULE}. Once registered, it is yours in this browser.`),
   );
   let isBusy = false;
   const busy = async (button: HTMLElement, run: () => Promise<void>) => {
@@ -72,10 +72,10 @@ export function startPage(
     element(
       "p",
       {},
-      "Watch each post get signed, stored and certified. Send a member away, cut off the server, and let somebody lie.",
+      "Watch each post get signed, stored and certified. Send a member away, cut off the server, and let someone lie.",
     ),
     door,
-    hint("No account needed. The first visit registers four random names."),
+    hint("No account needed. Your first visit registers four random names."),
   );
   const named = element(
     "section",

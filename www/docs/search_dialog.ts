@@ -43,14 +43,14 @@ async function update(): Promise<void> {
   const search = await (loading ??= loadSearch()).catch(() => undefined);
   if (search === undefined) {
     loading = undefined;
-    return setText(status, "The search could not be loaded. Check your connection, and type again.");
+    return setText(status, "Search could not be loaded. Check your connection, then type to try again.");
   }
   const query = input.value.trim();
   options = search(query).map(optionOf);
   results.replaceChildren(...options);
   input.setAttribute("aria-expanded", String(options.length > 0));
   choose(0);
-  if (options.length > 0) setText(status, `${options.length} shown. Choose with ↑ and ↓, open with Enter.`);
+  if (options.length > 0) setText(status, `${options.length} shown. Use ↑ and ↓ to select, and Enter to open.`);
   else setText(status, query === "" ? "Type a question, a setting or an error code." : `Nothing found for “${query}”.`);
 }
 

@@ -32,7 +32,7 @@ function unrelated(headline: string, summary: string, main: 0 | 1 = 0): Comparis
   return {
     kind: "unrelated",
     headline,
-    summary: `${summary} The report below is only about file ${main + 1}.`,
+    summary: `${summary} The report below covers only file ${main + 1}.`,
     notes: [],
     shared: 0,
     main,
@@ -74,7 +74,7 @@ function withOtherKeys(one: readonly Member[], other: readonly Member[]): Member
 function keysText({ result }: Report, members: readonly Member[]): string {
   return members
     .filter((member) => result?.members.includes(member))
-    .map((member) => `The server has known this key of ${nameText(member)} since ${timeText(member.issuedAt)}.`)
+    .map((member) => `The server registered this key for ${nameText(member)} on ${timeText(member.issuedAt)}.`)
     .join(" ");
 }
 
@@ -88,7 +88,7 @@ function twoKeys(members: readonly Member[], reports: readonly Report[]): Compar
   return {
     kind: "two-keys",
     headline: `${who} ${names.length === 1 ? "has" : "have"} different keys in the two files`,
-    summary: `${cause} Before you rely on either file, ask ${who} whether they took part in both. To see a file's own verdict, check it alone.`,
+    summary: `${cause} Before you rely on either file, ask ${who} whether they took part in both. To see the verdict for each file, check it on its own.`,
     notes: reports.map((report, index) => `${noteOn(report, index)} ${keysText(report, members)}`),
     shared: 0,
     main: 0,
@@ -103,27 +103,30 @@ export function compare(first: Report, second: Report): Comparison {
   const other = second.result;
   if (!one?.verified) {
     const main = other?.verified ? 1 : 0;
-    return unrelated("The files cannot be compared", `The check of file 1 has failed. ${first.headline}.`, main);
+    return unrelated("The files cannot be compared", `File 1 failed the check. ${first.headline}.`, main);
   }
   if (!other?.verified)
-    return unrelated("The files cannot be compared", `The check of file 2 has failed. ${second.headline}.`);
+    return unrelated("The files cannot be compared", `File 2 failed the check. ${second.headline}.`);
   if (first.fingerprint !== second.fingerprint)
-    return unrelated("The files come from different servers", "The same names can stand for other people there.");
+    return unrelated(
+      "The files come from different servers",
+      "The same name can belong to different people on different servers.",
+    );
   const doubled = withOtherKeys(one.members, other.members);
   if (doubled.length > 0) return twoKeys(doubled, [first, second]);
   if (one.conversationId !== other.conversationId)
     return unrelated(
-      "The files are of different conversations",
+      "The files are from different conversations",
       "They have different members, so neither says anything about the other.",
     );
   if (!one.fromFirstPost || !other.fromFirstPost)
-    return unrelated("The files cannot be compared", "An excerpt does not say where in the conversation it begins.");
+    return unrelated("The files cannot be compared", "An excerpt does not show where in the conversation it starts.");
   const length = Math.min(one.posts.length, other.posts.length);
   const fork = one.posts
     .slice(0, length)
     .findIndex((post, index) => post.recordHash !== other.posts[index]?.recordHash);
   if (fork >= 0) {
-    const summary = `Both have valid signatures, but one conversation cannot have both versions. Members have signed twice, or their keys were used by somebody else. Unless the notes below show which file is false, rely on neither from message ${fork + 1} on.`;
+    const summary = `Both have valid signatures, but a conversation cannot have two versions. Either members signed both, or someone else used their keys. Unless the notes below show which file is false, do not rely on either from message ${fork + 1} onwards.`;
     return {
       kind: "conflict",
       headline: `The files contradict each other at message ${fork + 1}`,
@@ -135,7 +138,8 @@ export function compare(first: Report, second: Report): Comparison {
   }
   const more = Math.abs(one.posts.length - other.posts.length);
   if (more === 0) {
-    const summary = "They can differ in who has confirmed the end, and when. The report below is about file 1.";
+    const summary =
+      "They may differ in who confirmed where the conversation ends, and when. The report below covers file 1.";
     return {
       kind: "same",
       headline: `Both files have the same ${messagesText(length)}`,
@@ -149,7 +153,7 @@ export function compare(first: Report, second: Report): Comparison {
   return {
     kind: "longer",
     headline: `File ${main + 1} is longer by ${messagesText(more)}`,
-    summary: `It begins with the ${messagesText(length)} of file ${2 - main}, unchanged. The shorter file may be older, or was ended early. The report below is about file ${main + 1}.`,
+    summary: `It starts with the same ${messagesText(length)} as file ${2 - main}. The shorter file may be older, or may have been ended early. The report below covers file ${main + 1}.`,
     notes: [main === 0 ? noteOn(second, 1) : noteOn(first, 0)],
     shared: length,
     main,

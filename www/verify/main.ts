@@ -97,8 +97,8 @@ function show(
     isServerChecked(report) || (report.verdict === "failed" && !needsKey && keyField.value === "");
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
-    ? 'Paste the whole key. It starts with {"crv":'
-    : "Ask the server's operator, or a user who did not send you the file. A user finds it under “For your records”, after checking a file of their own.";
+    ? 'Paste the full key. It starts with {"crv":'
+    : "Ask the server's operator, or a user other than the one who sent you the file. Users can find the fingerprint under “For your records” after checking a file of their own.";
   byId("attached").hidden = report.verdict !== "wrong-file" && report.files.length === 0;
   byId("other").hidden = report.result?.verified !== true;
   byId("sample-key").hidden = file !== sample;
@@ -112,7 +112,7 @@ function show(
 function refuseKey(): void {
   byId("report").hidden = false;
   byId("key-error").textContent =
-    "That is not a fingerprint or a key. A fingerprint has eight groups of four characters: 0 to 9 and A to F.";
+    "That is not a fingerprint or a key. A fingerprint has eight groups of four characters, using only 0 to 9 and A to F.";
   keyField.focus();
 }
 
@@ -129,7 +129,7 @@ function takeFiles(files: readonly File[]): void {
   const [file, other] = exports;
   if (file === undefined || exports.length > 2) {
     reset();
-    showError("choose one or two conversations whose names end in .jsonl, and any attached files.");
+    showError("choose one or two conversation files (ending in .jsonl), plus any attached files.");
   } else void check({ file, other, attached: files.filter((one) => !exports.includes(one)) });
 }
 
@@ -195,5 +195,5 @@ if (location.hash.startsWith("#blob:")) {
   fetch(location.hash.slice(1))
     .then(async (response) => check({ file: new File([await response.blob()], "from another tab") }))
     // Expected: a blob URL ends with the page that made it.
-    .catch(() => showError("the page that exported it is closed. Choose the file instead."));
+    .catch(() => showError("the page that exported it has been closed. Choose the file instead."));
 }

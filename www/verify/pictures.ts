@@ -19,7 +19,7 @@ const note = (text: string): HTMLElement => element("p", { class: "quiet" }, tex
 
 /** The frame and its caption keep a picture from posing as a part of the report. */
 function figure({ number }: ReportedFile, canvas: HTMLElement): HTMLElement {
-  const caption = `File ${number} as a still picture. It can look different at another size, and nothing proves that a member looked at it.`;
+  const caption = `File ${number}, shown as a still picture. It may look different at another size, and there is no proof that any member looked at it.`;
   return element("figure", { class: "picture" }, element("figcaption", { class: "quiet" }, caption), canvas);
 }
 

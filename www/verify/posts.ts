@@ -7,9 +7,10 @@ import type { Pictures } from "./pictures.js";
 const PAGE_POSTS = 50;
 
 const LEGEND =
-  "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.";
+  "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that the software confirmed it had saved a copy.";
 
-const RETIRED = "Warning: Its author was retired or suspended when the server dated this file.";
+const RETIRED =
+  "Warning: The author's device was retired, or their name suspended, before the server timestamped this file.";
 
 /** A section with only some of a file's posts: from the index `start`, and before `end`. */
 interface Range {

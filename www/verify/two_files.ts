@@ -15,7 +15,7 @@ export interface CheckedExport {
 
 export type TwoExports = readonly [CheckedExport, CheckedExport];
 
-const UNCHECKED = "The server is not checked yet, so anybody could have made both files.";
+const UNCHECKED = "The server has not been checked yet, so anyone could have made both files.";
 
 /** Only a file's own verdict can be green. */
 const TONES: Record<Comparison["kind"], string> = {

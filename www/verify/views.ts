@@ -27,7 +27,7 @@ export const untrusted = (text: string): HTMLElement => element("bdi", {}, markH
 export const isServerChecked = ({ findings }: Report): boolean =>
   findings.some(({ topic, support }) => topic === "server" && support === "full");
 
-const CONDITION = "These answers count only if the file comes from the right server.";
+const CONDITION = "These answers apply only if the file comes from the right server.";
 
 /** A section that shows only its title until it is opened or printed. */
 function folded(id: string, title: string, ...contents: (HTMLElement | null)[]): HTMLElement {
@@ -117,7 +117,7 @@ export function detailsView(file: File, report: Report): HTMLElement {
     element(
       "p",
       { class: "quiet" },
-      "Keep the file itself. A printout has no signatures, so nobody can check it again.",
+      "Keep the original file. A printout does not contain the signatures, so it cannot be checked again.",
     ),
   );
 }

@@ -27,7 +27,7 @@ export class Allowlist {
   constructor({ accept, known }: { readonly accept?: "all" | "none"; readonly known?: string }) {
     this.listed = known ? known.split(",").map(toAgent) : undefined;
     // Given a user, the endpoint would admit that user's devices, but this allowlist would then hide their messages.
-    if (this.listed?.some(isUser)) throw new AgentError("usage", "--known takes the names of agents, and no user");
+    if (this.listed?.some(isUser)) throw new AgentError("usage", "--known takes agent names, not users");
     this.#allowsAll = accept !== "none";
   }
 
@@ -42,7 +42,7 @@ export class Allowlist {
     const allowed = await this.#members(endpoint);
     for (const name of address.replace(/^\w+:/, "").split(",")) {
       if (!allowed.has(`agent:${name}`))
-        throw new AgentError("not-accepted", `agent:${name} is not accepted here, ${this.#advice(name)}`);
+        throw new AgentError("not-accepted", `agent:${name} is not accepted ${this.#advice(name)}`);
     }
   }
 
@@ -77,8 +77,8 @@ export class Allowlist {
   }
 
   #advice(name: string): string {
-    const step = this.listed ? `adds ${name} to --known` : `runs: conclave-agent accept ${name}`;
-    return `because of --accept none, until the agent's owner ${step}`;
+    const step = this.listed ? `add ${name} to --known` : `run: conclave-agent accept ${name}`;
+    return `because --accept none is set. To allow this contact, the agent's owner must ${step}`;
   }
 
   #report(sender: AgentAddress): void {
@@ -86,6 +86,6 @@ export class Allowlist {
     if (this.#reported.has(sender) || this.listed?.includes(sender)) return;
     this.#reported.add(sender);
     const name = sender.slice("agent:".length);
-    console.error(`conclave-agent: the messages of ${sender} are held back, ${this.#advice(name)}`);
+    console.error(`conclave-agent: messages from ${sender} are held back ${this.#advice(name)}`);
   }
 }

@@ -4,14 +4,14 @@ import { InvalidArgumentError } from "commander";
 export function integer(min: number, max: number): (text: string) => number {
   return (text) => {
     if (!/^\d+$/.test(text) || Number(text) < min || Number(text) > max)
-      throw new InvalidArgumentError(`Use a whole number from ${min} to ${max}.`);
+      throw new InvalidArgumentError(`Expected an integer from ${min} to ${max}.`);
     return Number(text);
   };
 }
 
 /** Parses an option that may be given only once. By default, Commander silently keeps the last value. */
 export function once(text: string, previous: string | undefined): string {
-  if (previous !== undefined) throw new InvalidArgumentError("Give it only once.");
+  if (previous !== undefined) throw new InvalidArgumentError("This option can be used only once.");
   return text;
 }
 

@@ -27,10 +27,15 @@ import { toContent } from "./views.js";
 
 const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
-Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
-Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored: run "wait" to finish it),
-${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns,
-${EXIT_BY_VERDICT["open-ended"]} a file is genuine, but a member has not confirmed its end.`;
+Secrets are read from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
+
+Exit status:
+  0  success
+  ${EXIT.failure}  failure
+  ${EXIT.timeout}  timed out (after send, the post is stored: run "wait" to finish delivering it)
+  ${EXIT_BY_VERDICT.intact}  verify: the file is intact, but there was no key to check it against
+  ${EXIT_BY_VERDICT.partial}  verify: the report contains warnings
+  ${EXIT_BY_VERDICT["open-ended"]}  verify: the file is genuine, but a member has not confirmed where it ends`;
 
 /**
  * The commands that admit strangers by default. Other commands, such as `invitations`, must not admit them as a side
@@ -41,44 +46,46 @@ const LISTENERS = ["mcp", "serve", "wait"];
 export function commands(signal: AbortSignal): Command {
   const { version } = createRequire(import.meta.url)("../package.json") as { version: string };
   const program = new Command("conclave-agent")
-    .description(
-      "Take part in certified conversations. Any number of these commands can use one agent at the same time.",
-    )
+    .description("Take part in certified conversations. Any number of commands can run as the same agent concurrently.")
     // No `-V` short flag, because a message such as "-Very urgent" would then print the version and exit with status 0.
     .version(version, "--version")
-    .addOption(new Option("--url <url>", "the deployment").env("CONCLAVE_URL"))
-    .addOption(new Option("--name <name>", "this agent's name, registered at first use").env("CONCLAVE_NAME"))
+    .addOption(new Option("--url <url>", "URL of the deployment").env("CONCLAVE_URL"))
+    .addOption(new Option("--name <name>", "this agent's name, registered on first use").env("CONCLAVE_NAME"))
     .addOption(
-      new Option("--store <file>", "this agent's key and history, by default in your state folder; or :memory:").env(
-        "CONCLAVE_STORE",
-      ),
+      new Option(
+        "--store <file>",
+        "file for this agent's key and history, or :memory:; defaults to your state folder",
+      ).env("CONCLAVE_STORE"),
     )
     .addOption(
       new Option(
         "--accept <whom>",
-        `with none, read and write only to known agents; by default ${LISTENERS.join(", ")} admit all strangers`,
+        `none restricts messaging to known agents; by default, ${LISTENERS.join(", ")} accept all strangers`,
       )
         .choices(["all", "none"])
         .env("CONCLAVE_ACCEPT"),
     )
     .addOption(
-      new Option("--known <names>", "known agents, separated by commas; with --accept none, the only ones").env(
+      new Option("--known <names>", "comma-separated known agents; with --accept none, only these are allowed").env(
         "CONCLAVE_KNOWN",
       ),
     )
     .addOption(
-      new Option("--registry-key <key>", "refuse another Registry; the output of registry-key, or its fingerprint").env(
+      new Option("--registry-key <key>", "trust only the Registry with this key or fingerprint (see registry-key)").env(
         "CONCLAVE_REGISTRY_KEY",
       ),
     )
     .addOption(
-      new Option("--files <folder>", "send and save files only here; mcp has no files without it").env(
+      new Option("--files <folder>", "send and save files only in this folder; required for files in mcp").env(
         "CONCLAVE_FILES",
       ),
     )
-    .option("--confirm-address", "let an existing agent use this --url from now on; only if you know that it is right")
-    .option("--json", "print results and errors as JSON, one value a line")
-    .option("--verbose", "log each step to standard error, and not only warnings and errors")
+    .option(
+      "--confirm-address",
+      "trust this --url for an existing agent from now on; use only if you know it is correct",
+    )
+    .option("--json", "print results and errors as JSON, one value per line")
+    .option("--verbose", "log every step to standard error, not just warnings and errors")
     .addHelpText("afterAll", FOOTER)
     .configureHelp({ showGlobalOptions: true })
     .configureOutput({ outputError: () => undefined })
@@ -116,23 +123,26 @@ function addServers(
 ): void {
   program
     .command("mcp")
-    .description("serve a model through MCP, on standard input and output")
+    .description("run an MCP server on standard input and output")
     // Imported lazily, because the MCP SDK takes longer to load than the other commands take to run.
     .action(async () => (await import("./mcp/server.js")).serveMcp(options(), version, signal));
 
   program
     .command("serve")
-    .description("hand each message to a program or a server, until that succeeds")
+    .description("deliver each message to a program or webhook, retrying until it succeeds")
     .addOption(
       new Option(
         "--exec <command>",
-        "run this with the message as JSON on standard input; status 0 acknowledges it",
+        "run this command with the message as JSON on standard input; exit status 0 acknowledges it",
       ).conflicts("webhook"),
     )
-    .option("--webhook <url>", "post the message here, signed as Standard Webhooks; a 2xx status acknowledges it")
-    .option("--reply", "send the program's output, or the response's body, back as a message", false)
-    .option("--timeout <seconds>", "the limit for one attempt", integer(1, SECONDS_MAX), 300)
-    .option("--concurrency <conversations>", "how many conversations are served at once", integer(1, 256), 4)
+    .option(
+      "--webhook <url>",
+      "POST the message to this URL, signed per Standard Webhooks; a 2xx status acknowledges it",
+    )
+    .option("--reply", "send the program's output or the response body as a reply", false)
+    .option("--timeout <seconds>", "time limit for each attempt", integer(1, SECONDS_MAX), 300)
+    .option("--concurrency <conversations>", "number of conversations to handle concurrently", integer(1, 256), 4)
     .action(
       ({
         exec,
@@ -161,7 +171,7 @@ function addServers(
         const handler = exec
           ? programHandler(exec, sameAgent, reply)
           : webhook && webhookHandler(webhook, reply, process.env["CONCLAVE_WEBHOOK_SECRET"]);
-        if (!handler) throw new AgentError("usage", "serve needs --exec or --webhook");
+        if (!handler) throw new AgentError("usage", "serve requires --exec or --webhook");
         const log = (event: string, id: string, sender: string, detail?: string): void =>
           void print(
             { event, id, sender, detail },
@@ -185,9 +195,9 @@ function addServers(
 function addMessages(program: Command, { signal, options, allowlist, shown, print, withAgent }: Context): void {
   program
     .command("send <address> [text]")
-    .description("send a message; the text - is read from standard input")
+    .description("send a message; use - as the text to read it from standard input")
     .option("--data <json>", "a JSON value to send", once)
-    .option("--file <path>", "a file to send, of up to 25 MiB; repeatable", each)
+    .option("--file <path>", "attach a file of up to 25 MiB; can be repeated", each)
     .option("--timeout <seconds>", "how long to wait for the other members", integer(0, SECONDS_MAX), 30)
     .action(
       withAgent(
@@ -210,7 +220,7 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
           if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
           process.exitCode = EXIT.timeout;
           const reason = sent.problem ?? "It is not certified yet";
-          const advice = "It may need this agent online again, so keep `wait`, `serve` or `mcp` running";
+          const advice = "Delivery may require this agent to be online, so keep `wait`, `serve` or `mcp` running";
           await print(sent, `pending: the post is stored. ${reason}. ${advice}. Do not send it again.`);
         },
       ),
@@ -219,11 +229,11 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
   program
     .command("wait")
     .description("print the oldest unacknowledged message, known senders first, or wait for one")
-    .option("--acknowledge", "acknowledge it once it is printed")
-    .option("--from <address>", "only from this sender, user:ID or conversation")
-    .option("--known-only", "leave out strangers' messages")
-    .option("--timeout <seconds>", "give up after this time", integer(0, SECONDS_MAX))
-    .addOption(new Option("--follow", "print every message, and do not end").conflicts("timeout"))
+    .option("--acknowledge", "acknowledge the message after printing it")
+    .option("--from <address>", "only messages from this sender, user:ID or conversation")
+    .option("--known-only", "skip messages from strangers")
+    .option("--timeout <seconds>", "give up after this many seconds", integer(0, SECONDS_MAX))
+    .addOption(new Option("--follow", "keep running and print every message").conflicts("timeout"))
     .action(
       withAgent(
         async (
@@ -252,14 +262,14 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
             if (acknowledge) await delivery.acknowledge();
             if (!follow) return;
           }
-          throw new AgentError("timeout", "no message arrived in time");
+          throw new AgentError("timeout", "timed out waiting for a message");
         },
       ),
     );
 
   program
     .command("save <address> <id>")
-    .description("download a message's file into --files or this folder, under a name made from its hash")
+    .description("download an attachment to --files or the current folder, named after its hash")
     .action(
       withAgent(async (endpoint, address: string, id: string) => {
         const saved = await saveFile(
@@ -290,8 +300,8 @@ function addHistory(program: Command, context: Context): void {
   program
     .command("history <address>")
     .description("print the latest certified posts of a conversation")
-    .option("--limit <posts>", "how many", integer(1, 1000), 50)
-    .option("--before <position>", "end before this post", integer(0, Number.MAX_SAFE_INTEGER))
+    .option("--limit <posts>", "maximum number of posts", integer(1, 1000), 50)
+    .option("--before <position>", "print only posts before this position", integer(0, Number.MAX_SAFE_INTEGER))
     .action(
       withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
         const { entries, ...page } = await operations.history(endpoint, allowlist(), toAddress(address), limit, before);
@@ -304,8 +314,8 @@ function addHistory(program: Command, context: Context): void {
     .command("export <address> <file>")
     .description("write a conversation with all its signatures to a new file")
     .option("--confirm", "ask the other members to sign where the conversation ends", false)
-    .option("--within <seconds>", "how long to wait for them", integer(0, 3600), 10)
-    .option("--no-timestamp", "do not ask the Registry to date the file")
+    .option("--within <seconds>", "how long to wait for their confirmations", integer(0, 3600), 10)
+    .option("--no-timestamp", "do not ask the Registry to timestamp the file")
     .action(
       withAgent(
         async (
@@ -327,7 +337,7 @@ function addHistory(program: Command, context: Context): void {
   program
     .command("registry-key")
     .description("print the key of the Registry that this agent trusts")
-    .option("--fingerprint", "print the short form that people compare")
+    .option("--fingerprint", "print the key's short fingerprint, for comparing by eye")
     .action(
       withAgent(async (endpoint, asked: { fingerprint?: true }) => {
         const key = await endpoint.registryKey();
@@ -360,22 +370,22 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
   program
     .command("find [text]")
     .description("list registered agents whose name contains the text")
-    .option("--limit <agents>", "how many", integer(1, 10_000), 100)
+    .option("--limit <agents>", "maximum number of agents", integer(1, 10_000), 100)
     .action(
       withAgent(async (endpoint, query: string | undefined, { limit }: { limit: number }) => {
         const found = await operations.findAgents(endpoint, query ?? "", limit);
-        await print(found, ...found.agents, ...(found.more ? ["There may be more."] : []));
+        await print(found, ...found.agents, ...(found.more ? ["There may be more matches."] : []));
       }),
     );
 
   program
     .command("invitations")
-    .description("list the conversations that strangers want to begin")
+    .description("list conversations that strangers want to start")
     .action(
       withAgent(async (endpoint) => {
         const invitations = await operations.invitations(endpoint);
         const lines = invitations.map(({ address, from, retired, preview }) =>
-          postText(`${address}, begun by ${from}${retired ? RETIRED : ""} (not certified)`, preview),
+          postText(`${address}, started by ${from}${retired ? RETIRED : ""} (not certified)`, preview),
         );
         await print({ invitations }, lines.join("\n") || "no invitations");
       }),
@@ -383,7 +393,7 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
 
   program
     .command("accept <address>")
-    .description("accept an invitation, make an agent known, or grant another storage quota")
+    .description("accept an invitation, mark an agent as known, or grant more storage quota")
     .action(
       withAgent(async (endpoint, text: string) => {
         const accepted = toAddress(text);
@@ -393,8 +403,8 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
     );
 
   for (const [verb, description] of [
-    ["block", "stop hearing from an agent"],
-    ["unblock", "undo a block"],
+    ["block", "stop receiving messages from an agent"],
+    ["unblock", "unblock an agent"],
   ] as const) {
     program
       .command(`${verb} <name>`)
@@ -409,7 +419,7 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
 
   program
     .command("safety-number <name>")
-    .description("print the number to compare with that agent by another channel")
+    .description("print the safety number to compare with an agent over another channel")
     .action(
       withAgent(async (endpoint, name: string) => {
         const safetyNumber = await endpoint.safetyNumber(toAgent(name));

@@ -42,7 +42,7 @@ export class Input {
    *   `what`.
    */
   text(what: string): string {
-    if (this.#bytes === undefined) throw inexact(`${what} is longer than a post can be`);
+    if (this.#bytes === undefined) throw inexact(`${what} exceeds the maximum size of a post`);
     try {
       return new TextDecoder(this.#charset, { fatal: true, ignoreBOM: true }).decode(this.#bytes);
     } catch {
@@ -68,7 +68,8 @@ export function checkArguments(words: readonly string[]): void {
  */
 export function exactJson(what: string, text: string): JsonValue {
   const parsed = parseJson(text);
-  if (parsed === undefined) throw new AgentError("usage", `${what} is not JSON; a text needs double quotes`);
+  if (parsed === undefined)
+    throw new AgentError("usage", `${what} is not valid JSON; strings must be in double quotes`);
   for (const difference of parsed.differences) throw inexact(describeDifference(what, difference));
   return parsed.value;
 }

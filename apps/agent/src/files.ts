@@ -22,7 +22,7 @@ export async function attachFiles(
   names: readonly string[],
   signal: AbortSignal,
 ): Promise<ContentPart[]> {
-  if (names.length > FILES_MAX) throw new AgentError("usage", `a message can have ${FILES_MAX} files`);
+  if (names.length > FILES_MAX) throw new AgentError("usage", `a message can have at most ${FILES_MAX} files`);
   const files = await Promise.all(names.map((name) => folder.read(name, endpoint.storeFile)));
   const parts: ContentPart[] = [];
   for (const file of files) parts.push(await endpoint.attach(file, { signal }));

@@ -68,7 +68,7 @@ export class Folder {
     // MCP hosts start the server without a shell, so `~` has not been expanded yet.
     const folder = path.resolve(given.replace(/^~(?=$|[/\\])/, () => os.homedir()));
     if (fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
-      throw new AgentError("usage", `--files names no folder: create ${folder} first`);
+      throw new AgentError("usage", `--files must be an existing folder: create ${folder} first`);
     return new Folder(fs.realpathSync.native(folder), true);
   }
 
@@ -90,18 +90,19 @@ export class Folder {
     const name = path.basename(named);
     // Colons are rejected because on Windows they select a file's alternate data stream.
     if (this.#isFenced && (path.dirname(named) !== this.path || /^\.|:/.test(name)))
-      throw refused(`only files directly in ${this.path} can be sent, and no hidden ones`);
+      throw refused(`only non-hidden files directly inside ${this.path} can be sent`);
     const file = await fs.promises.realpath(named);
-    if (this.#isFenced && (await fs.promises.lstat(named)).isSymbolicLink()) throw refused(`${name} is a link`);
+    if (this.#isFenced && (await fs.promises.lstat(named)).isSymbolicLink())
+      throw refused(`${name} is a symbolic link`);
     // Check this before opening the file, because closing it again would release this process's locks on the store.
     if (storeFile !== undefined && file.startsWith(await fs.promises.realpath(storeFile)))
-      throw refused(`${name} belongs to this agent's store, which has its key`);
+      throw refused(`${name} is part of this agent's store, which contains its private key`);
     const handle = await fs.promises.open(this.#isFenced ? named : file, READ_FLAGS);
     try {
       const found = await handle.stat();
       if (!found.isFile()) throw refused(`${name} is not a regular file`);
-      if (this.#isFenced && found.nlink > 1) throw refused(`${name} is a link`);
-      if (found.size > FILE_BYTES_MAX) throw refused(`${name} has ${found.size} bytes, and may have ${FILE_BYTES_MAX}`);
+      if (this.#isFenced && found.nlink > 1) throw refused(`${name} has more than one hard link`);
+      if (found.size > FILE_BYTES_MAX) throw refused(`${name} is ${found.size} bytes; the limit is ${FILE_BYTES_MAX}`);
       return new File([await handle.readFile()], name, { type: TYPES.get(extensionOf(name)) ?? "" });
     } finally {
       await handle.close();
@@ -124,7 +125,7 @@ export class Folder {
     if (handle === undefined) {
       const there = await new Folder(this.path, true).read(file, undefined);
       if ((await sha256Of(there)) === sha256) return file;
-      throw refused(`${file} exists with another content: move it away, and save again`);
+      throw refused(`${file} already exists with different content: move it and save again`);
     }
     try {
       await handle.writeFile(new Uint8Array(await blob.arrayBuffer())).finally(() => handle.close());

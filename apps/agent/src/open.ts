@@ -9,11 +9,11 @@ import { limitAdvice, quotaAdvice } from "./operations.js";
 /** Command-line advice by error code. It replaces the client's own messages, which are written for web developers. */
 const ADVICE: Readonly<Record<string, string>> = {
   "not-admitted":
-    "the operator does not allow this name: it is reserved, is suspended or needs a token. Choose another --name, or set CONCLAVE_ADMISSION_TOKEN to a valid token for it from the operator",
+    "the operator does not allow this name: it is reserved or suspended, or requires a token. Choose another --name, or get a token for this name from the operator and set it in CONCLAVE_ADMISSION_TOKEN",
   "address-unconfirmed":
-    "this agent was never opened at this --url. Any server can claim to be its deployment. If you know that the address is right, run once with --confirm-address",
+    "this agent has never been used with this --url, and any server could claim to be its deployment. If you know that the address is correct, run once with --confirm-address",
   "registry-untrusted":
-    "the Registry's key differs from --registry-key or from the one that this agent first saw. The deployment may have lost its data. " +
+    "the Registry's key does not match --registry-key or the key that this agent first saw. The deployment may have lost its data. " +
     "Check --url, or start a new agent with --store NEW-FILE",
 };
 
@@ -40,8 +40,8 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
   const { url, name, store, registryKey, confirmAddress, accept, isListener } = options;
   const known = new Allowlist(options).listed;
   if (!url)
-    throw new AgentError("usage", "name the deployment with --url or CONCLAVE_URL, such as http://127.0.0.1:8787");
-  if (!name) throw new AgentError("usage", "name this agent with --name or CONCLAVE_NAME");
+    throw new AgentError("usage", "missing deployment URL: set --url or CONCLAVE_URL, e.g. http://127.0.0.1:8787");
+  if (!name) throw new AgentError("usage", "missing agent name: set --name or CONCLAVE_NAME");
   // Secrets come only from the environment, because every user on the machine can read a command line.
   const { CONCLAVE_CREDENTIAL: credential, CONCLAVE_ADMISSION_TOKEN: admissionToken } = process.env;
   // Hide the progress line under `--verbose`, because the log output would garble it.
@@ -99,7 +99,7 @@ async function warn(endpoint: Endpoint): Promise<void> {
       console.error(`conclave-agent: ${quotaAdvice(event.address)}`);
     if (event.kind === "key-change")
       console.error(
-        `conclave-agent: ${event.address} has appeared with another key: compare your safety-number with theirs`,
+        `conclave-agent: ${event.address} has appeared with a different key: compare your safety-number with theirs`,
       );
   }
 }

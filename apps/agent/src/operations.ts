@@ -32,11 +32,11 @@ const POSTS_AROUND = 32;
 const SEARCHED_AGENTS_MAX = 10_000;
 
 export const quotaAdvice = (address: Address): string =>
-  `${address} has used up its storage quota, and waits until the agent's owner runs: conclave-agent accept ${address}`;
+  `${address} has used up its storage quota and is paused until the agent's owner runs: conclave-agent accept ${address}`;
 
 export function limitAdvice({ category, retryAt }: LimitEvent): string {
   const seconds = Math.max(1, Math.ceil(((retryAt ?? 0) - Date.now()) / 1000));
-  return `The deployment refuses this agent's calls at its limit "${markHidden(category)}". The agent retries in ${seconds} s if it is running. The operator can raise the limit`;
+  return `The deployment is rejecting this agent's calls because of the limit "${markHidden(category)}". The agent will retry in ${seconds} s if it is still running. The operator can raise the limit`;
 }
 
 async function connected(endpoint: Endpoint): Promise<void> {
@@ -174,7 +174,7 @@ export async function* counted(
     if (device === "ok") yield delivery;
     else {
       await delivery.acknowledge();
-      console.error(`conclave-agent: dropped a message of ${message.author}, because that device is ${device}`);
+      console.error(`conclave-agent: dropped a message from ${message.author} because that device is ${device}`);
     }
   }
 }

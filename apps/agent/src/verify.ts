@@ -65,10 +65,10 @@ function factsOf(file: string, report: Report) {
 export function addVerify(program: Command, { signal, options, print, withAgent }: Context): void {
   program
     .command("verify <file> [attached...]")
-    .description("check every signature of an export, compare its attached files, and say what it proves")
+    .description("verify an export's signatures and attached files, and report what it proves")
     .option(
       "--key <key>",
-      "the server's fingerprint or key, or a file with it; by default the key that this agent trusts",
+      "the server's fingerprint or key, or a file containing it; defaults to the key that this agent trusts",
     )
     .action((file: string, attached: string[], given: { key?: string }) => {
       const check = async (key?: Ed25519Jwk | string): Promise<void> => {

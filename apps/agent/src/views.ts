@@ -61,14 +61,15 @@ export function contentView(content: Content, hash?: string): ContentView {
 }
 
 const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
-  "other-posts": "Its author says that it was shown other messages than those above, or more than it could list.",
-  missing: "Its author says that it was shown a message that is not here. Those above may differ too.",
-  overtaking: "Its author says that it had seen a message that stands below.",
-  "stray-reply": "It answers a message that is not above it.",
-  unchecked: "It is not checked whether its author was shown the messages above.",
-  crossed: "Its author says that it had not seen every message above.",
-  reordered: "Its author says that it was shown messages in another order.",
-  "no-context": "It may answer an earlier message than the one above.",
+  "other-posts":
+    "Its author reports seeing messages that differ from those above, or more messages than could be listed.",
+  missing: "Its author reports seeing a message that is not in this conversation. The messages above may also differ.",
+  overtaking: "Its author reports having already seen a message that appears below it.",
+  "stray-reply": "It replies to a message that does not appear above it.",
+  unchecked: "Whether its author saw the messages above has not been checked.",
+  crossed: "Its author reports not having seen all the messages above.",
+  reordered: "Its author reports seeing the messages in a different order.",
+  "no-context": "It may be replying to an earlier message rather than the one directly above.",
   disguise: "A person and a program may read it differently.",
 };
 
@@ -101,7 +102,7 @@ export function toContent(
   files: readonly ContentPart[] = [],
 ): Content {
   if (!text && data === null && files.length === 0)
-    throw new AgentError("usage", "the message is empty: give a text, data or both");
+    throw new AgentError("usage", "the message is empty: provide text, data or both");
   return [
     ...(text ? [{ type: "text", text } as const] : []),
     ...(data === null ? [] : [{ type: "data", value: data } as const]),

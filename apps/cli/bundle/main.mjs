@@ -22,40 +22,40 @@ const PART = /^(bin|site|systemd|config\.capnp|assets\.js|worker|LICENSE|THIRD_P
 const WORKERD_NOTICE = `==> workerd
 
 bin/workerd is Cloudflare's program, under the Apache License 2.0, whose text is in LICENSE. It contains V8 and other
-software under their own licences. Its source names them: https://github.com/cloudflare/workerd
+software under their own licences. They are listed in its source: https://github.com/cloudflare/workerd
 `;
 
 export const main = defineCommand(
   {
     about:
-      "Writes workerd, the gateway, the backend, the site and the folder `app` into one folder, for your own Linux server.",
+      "Packages workerd, the gateway, the backend, the site and the `app` folder into a single folder for your own Linux server.",
     argument: "[FOLDER]",
     options: {
       var: {
         type: "string",
         multiple: true,
         usage: "--var NAME=VALUE",
-        help: "Set a variable of the backend. CONCLAVE_IDENTIFIER is required. Repeatable",
+        help: "Set a backend variable. CONCLAVE_IDENTIFIER is required. Can be repeated",
       },
       secret: {
         type: "string",
         multiple: true,
         usage: "--secret NAME",
-        help: "Read this variable from the server's environment, where it must be set. Repeatable",
+        help: "Read this variable from the server's environment, where it must be set. Can be repeated",
       },
       "installed-at": {
         type: "string",
         usage: "--installed-at DIR",
-        help: "Where the folder will be on the server [default: /opt/conclave]",
+        help: "Path of the bundle on the server [default: /opt/conclave]",
       },
       state: {
         type: "string",
         usage: "--state DIR",
-        help: "Where the server will keep the data [default: /var/lib/conclave]",
+        help: "Path of the data folder on the server [default: /var/lib/conclave]",
       },
     },
     details:
-      "FOLDER is self-hosted by default. An earlier bundle in it is replaced. The server needs the same architecture as this machine.",
+      "FOLDER defaults to `self-hosted`. Any earlier bundle in it is replaced. The server must have the same architecture as this machine.",
   },
   async (options, folder = "self-hosted") => {
     const prefix = serverPath("--installed-at", options["installed-at"] ?? "/opt/conclave");
@@ -64,7 +64,7 @@ export const main = defineCommand(
     const secrets = [...new Set(options.secret)];
     checkNames(Object.keys(variables), secrets);
     if (process.platform !== "linux")
-      throw new Failure("a bundle contains this machine's programs, so make it on Linux, such as in a container");
+      throw new Failure("a bundle contains this machine's binaries, so build it on Linux, for example in a container");
     const workerd = findWorkerd();
     const gateway = findGateway();
     if (!gateway)
@@ -99,7 +99,7 @@ export const main = defineCommand(
     copy(gateway, path.join(folder, GATEWAY_PROGRAM));
     writeLicences(folder, gateway);
     console.log(
-      `${folder} is ready. Copy it to ${prefix} on the server, and follow the page "Host it yourself" of the documentation.`,
+      `${folder} is ready. Copy it to ${prefix} on the server, and follow "Host it yourself" in the documentation.`,
     );
   },
 );
@@ -120,10 +120,10 @@ function checkNames(/** @type {string[]} */ variables, /** @type {string[]} */ s
     throw new UsageFailure("each name must start with CONCLAVE_, and --secret takes no value");
   const exposed = variables.find((name) => SECRET_NAME.test(name) || secrets.includes(name));
   if (exposed)
-    throw new UsageFailure(`every user of the server could read the value of ${exposed}; use only --secret ${exposed}`);
+    throw new UsageFailure(`any user on the server could read the value of ${exposed}; use only --secret ${exposed}`);
   if (!names.includes("CONCLAVE_IDENTIFIER")) {
     throw new UsageFailure(
-      "name the deployment, as in --var CONCLAVE_IDENTIFIER=chat.example.org; an upgrade must keep the server's identifier",
+      "an identifier is required, such as --var CONCLAVE_IDENTIFIER=chat.example.org; when upgrading, use the server's existing one",
     );
   }
 }
@@ -135,7 +135,7 @@ function empty(/** @type {string} */ folder) {
   const isBundle =
     fs.existsSync(path.join(folder, "systemd/conclave-workerd.service")) && names.every((name) => PART.test(name));
   if (names.length > 0 && !isBundle)
-    throw new Failure(`${folder} has files that are not from an earlier bundle; choose another folder`);
+    throw new Failure(`${folder} contains files that are not from an earlier bundle; choose another folder`);
   for (const name of names) fs.rmSync(path.join(folder, name), { recursive: true });
 }
 

@@ -26,7 +26,7 @@ const FALLS_ASLEEP_SECONDS = 25;
 const REPLY_SECONDS = 3;
 
 const CLEAN_UP_SECONDS = 10;
-const NOTE = "This is a test by `conclave check`.";
+const NOTE = "This is a test message from `conclave check`.";
 
 /**
  * @typedef {object} Settings
@@ -64,7 +64,9 @@ export class ConversationSteps {
       await within(REPLY_SECONDS, (signal) => endpoint.settled({ quietMs: 1_000, signal })).catch(
         this.#link.onFailure("settling"),
       );
-      const left = endpoint.user ? await retire(endpoint, this.#link) : `the name ${endpoint.name}, which stays taken`;
+      const left = endpoint.user
+        ? await retire(endpoint, this.#link)
+        : `the name ${endpoint.name}, which stays registered`;
       await within(CLEAN_UP_SECONDS, () => endpoint.close()).catch(this.#link.onFailure("closing"));
       return left;
     });
@@ -76,7 +78,7 @@ export class ConversationSteps {
     const author = await this.#open(signal);
     const reader = await this.#open(signal);
     const opened = `2 agents opened in ${elapsedMs()} ms`;
-    this.#leftovers.push("the envelopes of their posts, of which the last two do not expire");
+    this.#leftovers.push("the envelopes of the test posts, the last two of which never expire");
     return `${await repeat(POSTS, () => author.send(reader.address, NOTE, { signal }))}; ${opened}`;
   }
 
@@ -94,7 +96,9 @@ export class ConversationSteps {
         after("not-admitted", async () => {
           const admissionToken = await this.#settings.admissionToken(name);
           if (admissionToken === undefined)
-            throw new Skip("the Registry admits no new name; set CONCLAVE_COOKIE or CONCLAVE_OPERATOR_TOKEN");
+            throw new Skip(
+              "the Registry refused to register a new name; set CONCLAVE_COOKIE or CONCLAVE_OPERATOR_TOKEN",
+            );
           this.#link.hide(admissionToken);
           return Endpoint.open({ ...options, name, admissionToken });
         }),
@@ -105,16 +109,17 @@ export class ConversationSteps {
   }
 
   async #file(/** @type {AbortSignal} */ signal) {
-    if (!this.#settings.storesFiles()) throw new Skip("the deployment stores no files; see CONCLAVE_FILES_ENABLED");
+    if (!this.#settings.storesFiles())
+      throw new Skip("file storage is disabled on this deployment; see CONCLAVE_FILES_ENABLED");
     const [author, reader] = this.#endpoints;
     const upMs = stopwatch();
     const part = await author.attach(new File([randomBytes(FILE_BYTES)], "check.bin"), { signal });
     const up = upMs();
     const downMs = stopwatch();
-    this.#leftovers.push("a file of 1 MiB, until it expires");
+    this.#leftovers.push("a 1 MiB file, until it expires");
     // `download` also verifies the file's hashes.
     await reader.download(readFiles([part])[0], { signal });
-    return `1 MiB up in ${up} ms, down in ${downMs()} ms`;
+    return `1 MiB uploaded in ${up} ms, downloaded in ${downMs()} ms`;
   }
 
   /**
@@ -123,14 +128,14 @@ export class ConversationSteps {
    */
   async #webhook(/** @type {AbortSignal} */ signal) {
     const { agent } = this.#settings;
-    if (!agent) throw new Skip("needs --agent: a webhook cannot reach this computer, but it can wake your agent");
+    if (!agent) throw new Skip("needs --agent, because a webhook can wake your agent but cannot reach this machine");
     const [author] = this.#endpoints;
     if (!(await author.isRegistered(agent, { signal }))) throw new Fault("unknown-agent", `${agent} is not registered`);
     await setTimeout(FALLS_ASLEEP_SECONDS * 1000, undefined, { signal });
     const elapsedMs = stopwatch();
     this.#leftovers.push(`a message in the history of ${agent}`);
     await author.send(agent, NOTE, { signal });
-    return `the agent signed in ${elapsedMs()} ms; that took a webhook, unless it was still awake`;
+    return `the agent signed the post after ${elapsedMs()} ms (woken by a webhook, unless it was still awake)`;
   }
 }
 

@@ -17,8 +17,8 @@
  * @typedef {{ fault: string, problem: string, advice: string, seen?: string }} Diagnosis
  */
 
-const PAID_PLAN = "Change the account to the Workers Paid plan";
-const READ_LOG = "Run `npx wrangler tail`, check again, and read the Worker's log.";
+const PAID_PLAN = "Upgrade the account to the Workers Paid plan";
+const READ_LOG = "Start `npx wrangler tail`, run the check again, and read the Worker's log.";
 const SET_LOGIN =
   "Set CONCLAVE_CREDENTIAL to an API key or a token. For an app with a login, sign in as a test user, and set CONCLAVE_COOKIE to the `cookie` header that the browser sends.";
 
@@ -47,64 +47,66 @@ const KNOWN_ANSWERS = [
   {
     fault: "challenge",
     shows: ({ headers }) => headers["cf-mitigated"] === "challenge",
-    problem: "Cloudflare answers with a challenge page, which no program can solve.",
+    problem: "Cloudflare returned a challenge page, which only a browser can pass.",
     advice:
-      "Turn off Bot Fight Mode in the domain's security settings: no rule can exempt a path from it. If it is off, exempt the backend's path from Super Bot Fight Mode, Under Attack mode and your WAF rules.",
+      "Turn off Bot Fight Mode in the domain's security settings, because it cannot be bypassed for a single path. If it is already off, exempt the backend's path from Super Bot Fight Mode, Under Attack mode and your WAF rules.",
   },
   {
     fault: "cpu-limit",
     shows: (answer) => isError(1102)(answer) || says(/exceeded (its )?CPU time limit/i)(answer),
-    problem: "Cloudflare ended the Worker at its limit of CPU time or memory.",
-    advice: `${PAID_PLAN}: the free plan allows 10 ms of CPU time. If you have it, set \`"limits": { "cpu_ms": 300000 }\` in wrangler.jsonc, which is the maximum. If that is set, \`npx wrangler tail\` shows which limit was exceeded.`,
+    problem: "Cloudflare terminated the Worker for exceeding its CPU time or memory limit.",
+    advice: `${PAID_PLAN}: the free plan allows only 10 ms of CPU time. If you are already on the paid plan, set \`"limits": { "cpu_ms": 300000 }\` (the maximum) in wrangler.jsonc. If the problem persists, \`npx wrangler tail\` shows which limit was exceeded.`,
   },
   {
     fault: "daily-limit",
     shows: (answer) => isError(1027)(answer) || says(/Exceeded allowed .* free tier/i)(answer),
-    problem: "The account has used up a daily limit of the free plan.",
-    advice: `${PAID_PLAN}. The free limits begin again at midnight UTC.`,
+    problem: "The account has reached one of the free plan's daily limits.",
+    advice: `${PAID_PLAN}. The free plan's limits reset at midnight UTC.`,
   },
   {
     fault: "rate-limit",
     shows: isError(1015),
-    problem: "Cloudflare limits the rate of this computer's requests.",
-    advice: "Exempt the backend's path from the domain's rate limiting rules. The backend has limits of its own.",
+    problem: "Cloudflare is rate limiting requests from this machine.",
+    advice: "Exempt the backend's path from the domain's rate limiting rules. The backend enforces its own limits.",
   },
   {
     fault: "blocked",
     shows: (answer) => isError(1006, 1007, 1008, 1009, 1010, 1020)(answer) || says(/you have been blocked/)(answer),
-    problem: "A security setting of the domain blocks this computer.",
-    advice: "Find the request among the domain's security events, and exempt the backend's path from that rule.",
+    problem: "One of the domain's security settings is blocking this machine.",
+    advice:
+      "Find the request in the domain's security events, and exempt the backend's path from the rule that blocked it.",
   },
   {
     fault: "access",
     shows: ({ headers }) => /^https:\/\/[^/]+\.cloudflareaccess\.com\//.test(headers.location ?? ""),
-    problem: "Cloudflare Access wants a login.",
-    advice: "Sign in with a browser, and set CONCLAVE_COOKIE to its cookie: CF_Authorization=…",
+    problem: "Cloudflare Access requires a login.",
+    advice: "Sign in with a browser, and set CONCLAVE_COOKIE to the resulting cookie: CF_Authorization=…",
   },
   {
     fault: "no-worker",
     shows: isError(1042),
-    problem: "No Worker answers at this address.",
-    advice: "Use the address that the deploy printed. A new address can take a few minutes.",
+    problem: "No Worker was found at this address.",
+    advice:
+      "Use the address that was printed when you deployed. A new address can take a few minutes to become available.",
   },
   { fault: "exception", shows: isError(1101), problem: "The Worker threw an exception.", advice: READ_LOG },
   {
     fault: "missing-bucket",
     shows: says(/bucket does not exist|no longer bound as ConclaveArchive/),
-    problem: "The R2 bucket of the binding ConclaveArchive is missing.",
+    problem: "The R2 bucket for the ConclaveArchive binding is missing.",
     advice:
-      "Compare `r2_buckets` in wrangler.jsonc with `npx wrangler r2 bucket list`. Bind the bucket that has your data, or create a first one with `npx wrangler r2 bucket create NAME`. Then deploy again.",
+      "Compare `r2_buckets` in wrangler.jsonc with `npx wrangler r2 bucket list`. Bind the bucket that holds your data or, if you never had one, create it with `npx wrangler r2 bucket create NAME`. Then deploy again.",
   },
   {
     fault: "not-open",
     shows: says(/credentials are off on a public address/),
-    problem: "The deployment serves nobody, because you have not chosen who may call.",
-    advice: "Give `authenticate` to routeConclave, or set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN. Then deploy again.",
+    problem: "The deployment rejects all calls because you have not configured who may use it.",
+    advice: "Pass `authenticate` to routeConclave, or set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN. Then deploy again.",
   },
   {
     fault: "invalid-variable",
     shows: says(/configuration cannot be used/),
-    problem: "A variable or a secret of the deployment is invalid.",
+    problem: "One of the deployment's variables or secrets is invalid.",
     advice: `${READ_LOG} The line with "nothing is served" names the variable.`,
   },
 ];
@@ -116,20 +118,20 @@ const KNOWN_ANSWERS = [
 const SILENCE = {
   stream: {
     fault: "buffered-stream",
-    problem: "A streamed response does not arrive while it is open, so clients without a WebSocket must poll.",
+    problem: "Streamed responses are not delivered incrementally, so clients without a WebSocket have to poll.",
     advice:
-      "Return the response of routeConclave unchanged, and turn off buffering in any proxy. If none is yours, try another network.",
+      "Return the response from routeConclave unchanged, and turn off buffering in any proxy. If you do not run a proxy, try another network.",
   },
   socket: {
     fault: "no-socket",
-    problem: "A WebSocket does not get through, so every post takes longer.",
+    problem: "WebSocket connections are not getting through, which slows down every post.",
     advice:
-      "Turn on WebSockets in the domain's network settings and in any proxy, and return the response of routeConclave unchanged.",
+      "Turn on WebSockets in the domain's network settings and in any proxy, and return the response from routeConclave unchanged.",
   },
   webhook: {
     fault: "agent-asleep",
-    problem: "The agent did not sign the post: no webhook woke it, it failed, or it does not accept strangers.",
-    advice: `${READ_LOG} An agent outside this Worker needs its domain in CONCLAVE_PUSH_WEBHOOK_DOMAINS.`,
+    problem: "The agent did not sign the post. Either no webhook woke it, it failed, or it does not accept strangers.",
+    advice: `${READ_LOG} If the agent runs outside this Worker, add its domain to CONCLAVE_PUSH_WEBHOOK_DOMAINS.`,
   },
 };
 
@@ -155,50 +157,50 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
   if (step === "reach" && (otherUrl || (answer && !grpcStatus && [200, 404, 405].includes(answer.status)))) {
     return {
       fault: "wrong-prefix",
-      problem: "The server has no backend at this path.",
+      problem: "No backend was found at this path.",
       advice: otherUrl
-        ? `A backend answers at ${otherUrl}: check that address.`
-        : "End the address with the `prefix` of routeConclave. If the Worker has `assets`, list that path in `run_worker_first`.",
+        ? `Found a backend at ${otherUrl}. Run the check with that address instead.`
+        : "Append routeConclave's `prefix` to the address. If the Worker has `assets`, list that path in `run_worker_first`.",
     };
   }
   if (REFUSED_LOGIN.includes(grpcStatus) || answer?.status === 401) {
     return hasLogin
-      ? { fault: "wrong-login", problem: "The credential or the cookie is wrong, or has expired.", advice: SET_LOGIN }
-      : { fault: "no-login", problem: "The deployment wants a credential or a login.", advice: SET_LOGIN };
+      ? { fault: "wrong-login", problem: "The credential or cookie is invalid or has expired.", advice: SET_LOGIN }
+      : { fault: "no-login", problem: "The deployment requires a credential or a login.", advice: SET_LOGIN };
   }
   if (step === "reach" && answer === undefined) {
     return {
       fault: "unreachable",
-      problem: "Nothing answers at this address.",
-      advice: "Check the address and your network. A new domain can take a few minutes.",
+      problem: "There was no response from this address.",
+      advice: "Check the address and your network connection. A new domain can take a few minutes to become available.",
     };
   }
   if (code === "cut") {
     return {
       fault: "stream-cut",
-      problem: "The stream worked, and then broke off.",
-      advice: `${PAID_PLAN}: the free plan's 10 ms of CPU time cover a stream's whole life. If you have it, look for a proxy that ends connections.`,
+      problem: "The stream worked at first, but was then disconnected.",
+      advice: `${PAID_PLAN}: on the free plan, a stream gets 10 ms of CPU time for its entire lifetime. If you are already on the paid plan, look for a proxy that closes connections.`,
     };
   }
   if (code === "agent-fails") {
     return {
       fault: "agent-fails",
-      problem: "Your agent does not work.",
-      advice: "Run `npx conclave operate status` with this address as --url. It says what to do.",
+      problem: "Your agent is not working.",
+      advice: "Run `npx conclave operate status` with this address as --url to see how to fix it.",
     };
   }
   if (code === "unknown-agent" && step === "webhook") {
     return {
       fault: "unknown-agent",
-      problem: "No agent has this name.",
+      problem: "No agent is registered under this name.",
       advice:
-        "Check --agent. An AgentObject registers at its first use, so use it once, or set CONCLAVE_OPERATOR_TOKEN.",
+        "Check the value of --agent. An AgentObject only registers on first use, so use it once, or set CONCLAVE_OPERATOR_TOKEN.",
     };
   }
   // A stream step also times out if the publish that it is waiting for fails, which is not the stream's fault.
   const isPublishFailing = ["stream", "socket"].includes(step) && answer !== undefined;
   if (["late", "unopened"].includes(code) && step in SILENCE && !isPublishFailing) return SILENCE[step];
-  return { fault: "unknown", problem: "The check does not know this failure.", advice: READ_LOG };
+  return { fault: "unknown", problem: "The step failed for an unrecognised reason.", advice: READ_LOG };
 }
 
 /**

@@ -41,7 +41,8 @@ export class EnvelopeSteps {
       name: "socket",
       needs: "publish",
       run: async (signal) => {
-        if (typeof WebSocket !== "function") throw new Skip("this Node has no WebSocket; use Node 22 or later");
+        if (typeof WebSocket !== "function")
+          throw new Skip("this version of Node does not support WebSockets; use Node 22 or later");
         return this.#stream(webSocket, signal);
       },
     },
@@ -85,7 +86,7 @@ export class EnvelopeSteps {
     const times = await repeat(PUBLISHES, () => this.#publish(key, randomBytes(32), signal));
     let count = 0;
     for await (const _ of this.#connected.query(topics.welcomes(key), { signal })) count += 1;
-    if (count !== PUBLISHES) throw new Fault("wrong", `${PUBLISHES} envelopes were published, but ${count} were read`);
+    if (count !== PUBLISHES) throw new Fault("wrong", `published ${PUBLISHES} envelopes, but read back ${count}`);
     return times;
   }
 

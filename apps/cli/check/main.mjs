@@ -18,25 +18,27 @@ import { Fault, runStep, Skip } from "./step.mjs";
 /** The exit status that a shell reports for a command interrupted by Ctrl-C. */
 const EXIT_INTERRUPTED = 130;
 
-const DETAILS = `URL is the backend's address, with its prefix. These environment variables let the check in:
-  CONCLAVE_CREDENTIAL      An API key or a token. The key that \`conclave deploy\` made in this folder is found by the address.
-  CONCLAVE_COOKIE          For an app with a login: the \`cookie\` header of a test user's browser.
-  CONCLAVE_OPERATOR_TOKEN  To check your agent, or if the Registry wants a token for each name. It is found like the key.
+const DETAILS = `URL is the backend's address, including its prefix. The check authenticates with these environment variables:
+  CONCLAVE_CREDENTIAL      An API key or a token. Defaults to the key that \`conclave deploy\` saved in this folder for URL.
+  CONCLAVE_COOKIE          For an app with a login: the \`cookie\` header from a test user's browser.
+  CONCLAVE_OPERATOR_TOKEN  Needed to check your agent, or if the Registry requires a token to register a name.
+                           Defaults to the token saved in this folder for URL.
 
-The check leaves two retired devices or two names, some envelopes and a file, and lists them. It sends
---agent one message. Run it while nobody else uses that agent.
-Exits with 0 if no step failed, even if some were skipped, with 1 if one failed, and with 130 after Ctrl-C.
+The check leaves behind two retired devices or two registered names, some envelopes and a file, and lists them in its
+report. With --agent, it sends that agent one message, so run it while nobody else is using the agent.
 
-For the chat starter:
+Exits with 0 if no step failed (even if some were skipped), 1 if any step failed, and 130 after Ctrl-C.
+
+Example for the chat template:
   conclave check https://my-app.example.org/conclave --agent assistant`;
 
 const check = defineCommand(
   {
-    about: "Tries the main paths of a running deployment. Says what fails and what to do, and prints the times.",
+    about: "Tests the main features of a running deployment, and reports timings, failures and how to fix them.",
     argument: "URL",
     options: {
-      agent: { type: "string", usage: "--agent NAME", help: "An AgentObject of the deployment, for a webhook to wake" },
-      timeout: { type: "string", usage: "--timeout SECONDS", help: "The deadline of each step [default: 30]" },
+      agent: { type: "string", usage: "--agent NAME", help: "Test webhooks by waking this AgentObject" },
+      timeout: { type: "string", usage: "--timeout SECONDS", help: "Timeout for each step [default: 30]" },
       json: { type: "boolean", usage: "--json", help: "Print the report as JSON" },
       verbose: VERBOSE_OPTION,
     },
@@ -76,7 +78,7 @@ const check = defineCommand(
     // An agent registers on first use, so the "agent" step opens it before the "webhook" step posts to it.
     for (const step of [...envelopes.steps, agentStep(url, operatorToken), ...conversations.steps]) {
       const isReady = !step.needs || results.some((result) => result.step === step.needs && result.outcome === "ok");
-      const reason = interrupted.signal.aborted ? "interrupted" : !isReady && `needs the step "${step.needs}"`;
+      const reason = interrupted.signal.aborted ? "interrupted" : !isReady && `depends on the "${step.needs}" step`;
       /** @type {Result} */
       const result = reason
         ? { step: step.name, outcome: "skipped", detail: reason }
@@ -90,7 +92,7 @@ const check = defineCommand(
       command: manifest.version,
       backend: envelopes.configuration ? link.printable(envelopes.configuration.serverVersion) : "unknown",
       node: `${process.versions.node} on ${process.platform}-${process.arch}`,
-      cloudflare: link.location ?? "not seen",
+      cloudflare: link.location ?? "not detected",
     };
     console.log(
       json ? JSON.stringify({ url, startedAt, versions, results, left }, null, 2) : summaryOf(results, versions, left),
@@ -122,9 +124,9 @@ function agentStep(url, token) {
   async function run() {
     if (token === undefined) throw new Skip("needs CONCLAVE_OPERATOR_TOKEN");
     const { state, problem } = await checkAgent(new AgentRoute(url, token));
-    if (state === "no-route") throw new Skip("no `routeOperator` answers");
+    if (state === "no-route") throw new Skip("no `routeOperator` route found");
     if (state === "fails") throw new Fault("agent-fails", String(problem));
-    return "it opens, and the Registry lists it";
+    return "the agent opens and is listed in the Registry";
   }
   return { name: "agent", needs: "reach", run };
 }
@@ -135,14 +137,15 @@ function agentStep(url, token) {
  */
 function secret(/** @type {string} */ variable) {
   const value = process.env[variable]?.trim() || undefined;
-  if (value !== undefined && !/^[ -~]+$/.test(value)) throw new UsageFailure(`${variable} must be one line of ASCII`);
+  if (value !== undefined && !/^[ -~]+$/.test(value))
+    throw new UsageFailure(`${variable} must be a single line of printable ASCII`);
   return value;
 }
 
 function linesOf(/** @type {Result} */ result) {
   const head = `${result.step.padEnd(10)}${result.outcome.padEnd(9)}`;
   if (result.outcome !== "failed") return head + result.detail;
-  return [head + result.problem, `Do:   ${result.advice}`, `Seen: ${result.seen}`].join(`\n${" ".repeat(head.length)}`);
+  return [head + result.problem, `Fix:  ${result.advice}`, `Seen: ${result.seen}`].join(`\n${" ".repeat(head.length)}`);
 }
 
 /** @param {Result[]} results @param {Record<string, string>} versions @param {string[]} left */
@@ -152,8 +155,8 @@ function summaryOf(results, { command, backend, node, cloudflare }, left) {
   );
   return [
     `\n${counts.join(", ")}.`,
-    `Command ${command}, backend ${backend}, Node ${node}. Cloudflare's data centre: ${cloudflare}.`,
+    `CLI ${command}, backend ${backend}, Node ${node}. Cloudflare data centre: ${cloudflare}.`,
     ...(left.length > 0 ? ["Left on the deployment:", ...left.map((item) => `  ${item}`)] : []),
-    "This report has your address, but no credential, cookie or user id. You can send it to Conclave's maintainers.",
+    "This report contains your deployment's address, but no credentials, cookies or user ids. You can share it with Conclave's maintainers.",
   ].join("\n");
 }

@@ -41,7 +41,7 @@ export class Fault extends Error {
 export async function runStep({ name: step, waitsSeconds = 0, run }, link, timeoutSeconds, interrupted) {
   const seconds = timeoutSeconds + waitsSeconds;
   const elapsedMs = stopwatch();
-  const show = () => progress(`${step} … ${Math.round(elapsedMs() / 1000)} s of at most ${seconds}`);
+  const show = () => progress(`${step} … ${Math.round(elapsedMs() / 1000)} s (timeout ${seconds} s)`);
   const ticks = setInterval(show, 1000);
   show();
   link.takeAnswers();
@@ -78,7 +78,7 @@ export async function runStep({ name: step, waitsSeconds = 0, run }, link, timeo
 export function within(seconds, work, interrupted) {
   const over = new AbortController();
   const signal = interrupted ? AbortSignal.any([over.signal, interrupted]) : over.signal;
-  const timer = setTimeout(() => over.abort(new Fault("late", `no result within ${seconds} s`)), seconds * 1000);
+  const timer = setTimeout(() => over.abort(new Fault("late", `timed out after ${seconds} s`)), seconds * 1000);
   return new Promise((resolve, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason));
     work(signal).then(resolve, reject);
@@ -106,5 +106,5 @@ export async function repeat(/** @type {number} */ count, /** @type {() => Promi
     times.push(elapsedMs());
   }
   const later = times.slice(1).sort((one, other) => one - other);
-  return `first ${times[0]} ms, then median ${later[later.length >> 1]} ms, slowest ${later.at(-1)} ms of ${later.length}`;
+  return `first ${times[0]} ms; next ${later.length}: median ${later[later.length >> 1]} ms, slowest ${later.at(-1)} ms`;
 }

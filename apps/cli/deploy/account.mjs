@@ -40,7 +40,7 @@ export async function chooseAccount(wrangler, known, mayAsk) {
   if (known || accounts.length === 1) return known || accounts[0].id;
   const list = accounts.map(({ id, name }) => `\n  ${id}  ${name}`).join("");
   throw new Failure(
-    `choose a Cloudflare account: set \`account_id\` in wrangler.jsonc, or CLOUDFLARE_ACCOUNT_ID${list}`,
+    `choose a Cloudflare account: set \`account_id\` in wrangler.jsonc, or set CLOUDFLARE_ACCOUNT_ID${list}`,
   );
 }
 
@@ -77,12 +77,12 @@ export function checkSameDeployment(/** @type {Settings} */ settings, /** @type 
   for (const binding of OBJECTS) {
     const className = running(binding)?.class_name;
     if (className !== undefined && !keepsClass(settings, binding, className))
-      throw new Failure(`"${name}" keeps data in the class ${className}; bind it as ${binding} in ${file}`);
+      throw new Failure(`"${name}" has existing data in the class ${className}; bind it as ${binding} in ${file}`);
   }
   const bucket = running("ConclaveArchive")?.bucket_name;
   if (bucket !== undefined && r2_buckets.find(({ binding }) => binding === "ConclaveArchive")?.bucket_name !== bucket) {
     throw new Failure(
-      `"${name}" keeps data in the bucket ${bucket}; bind it as ConclaveArchive under \`r2_buckets\` in ${file}`,
+      `"${name}" has existing data in the bucket ${bucket}; bind it as ConclaveArchive under \`r2_buckets\` in ${file}`,
     );
   }
 }

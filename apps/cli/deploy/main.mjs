@@ -17,8 +17,8 @@ import { prepareSecrets } from "./new_secrets.mjs";
 import { missingFlags, readSettings } from "./settings.mjs";
 import { Wrangler } from "./wrangler.mjs";
 
-const PLAN = `Your account needs Cloudflare's Workers Paid plan. A Worker's CPU limit covers the whole life of a WebSocket, so the
-free plan's 10 ms would end every connection.`;
+const PLAN = `Conclave requires Cloudflare's Workers Paid plan. A Worker's CPU limit applies to the entire lifetime of a WebSocket,
+so the free plan's limit of 10 ms would terminate every connection.`;
 
 /** Cloudflare's error code for an upload that sets `limits.cpu_ms` on the free plan. */
 const CPU_LIMIT_NEEDS_PAID_PLAN = 100328;
@@ -26,15 +26,19 @@ const CPU_LIMIT_NEEDS_PAID_PLAN = 100328;
 export const main = defineCommand(
   {
     about:
-      "Checks your wrangler.jsonc, makes the backend's secrets, and runs `wrangler deploy`. Run it again to upgrade.",
+      "Checks your wrangler.jsonc, generates the backend's secrets, and runs `wrangler deploy`. Run it again to upgrade.",
     options: {
-      config: { type: "string", usage: "--config FILE", help: "wrangler's configuration [default: wrangler.jsonc]" },
-      env: { type: "string", usage: "--env NAME", help: "An environment of that file" },
-      yes: { type: "boolean", short: "y", usage: "-y, --yes", help: "Ask nothing" },
+      config: {
+        type: "string",
+        usage: "--config FILE",
+        help: "Path to the wrangler configuration [default: wrangler.jsonc]",
+      },
+      env: { type: "string", usage: "--env NAME", help: "Environment to use from that configuration" },
+      yes: { type: "boolean", short: "y", usage: "-y, --yes", help: "Skip all prompts" },
       "dry-run": {
         type: "boolean",
         usage: "--dry-run",
-        help: "Show what would be uploaded. Needs no account, and saves nothing",
+        help: "Show what would be uploaded, without using an account or saving anything",
       },
     },
     details: PLAN,
@@ -52,7 +56,7 @@ export const main = defineCommand(
       return (await new Wrangler(script, flags).run([...deploy, "--dry-run"])).code;
     }
 
-    console.error("Looking at your Cloudflare account …");
+    console.error("Checking your Cloudflare account …");
     const known = settings.account_id ?? process.env.CLOUDFLARE_ACCOUNT_ID;
     settings.account_id = await chooseAccount(new Wrangler(script, []), known, Boolean(process.stdin.isTTY) && !yes);
     const wrangler = new Wrangler(script, flags, settings.account_id);
@@ -66,15 +70,15 @@ export const main = defineCommand(
     const origins = await upload(wrangler, deploy, missing);
     keepSecrets(settings.name, { ...kept, origins });
 
-    console.log(`\n"${settings.name}" is deployed.`);
+    console.log(`\nDeployed "${settings.name}".`);
     if (missing)
       console.log(
-        `Its new secrets (${Object.keys(missing).join(", ")}) are in ${secretsFile(settings.name)}: keep a copy.`,
+        `Saved its new secrets (${Object.keys(missing).join(", ")}) to ${secretsFile(settings.name)}. Keep a copy of this file.`,
       );
     if (origins.length > 0) {
       console.log(`\n  Open it   ${origins[0]}/\n  Check it  npx conclave check ${origins[0]}/conclave`);
       console.log(
-        "            (with your own prefix, if you gave one to routeConclave; --help explains a login and an agent)\n",
+        "            (replace /conclave if you gave routeConclave another prefix; see --help to test with a login or an agent)\n",
       );
     }
   },
@@ -90,12 +94,13 @@ function beforeFirstDeploy(
 ) {
   const notes = [
     PLAN,
-    existing && `Your account has a Worker named "${name}", without Conclave. This replaces its code.`,
+    existing &&
+      `Your account already has a Worker named "${name}" that does not use Conclave. Deploying will replace its code.`,
     !vars.CONCLAVE_LOCATION_HINT &&
       !vars.CONCLAVE_JURISDICTION &&
-      `The data will live near the first caller, and cannot move. To choose, set CONCLAVE_LOCATION_HINT in ${file} first.`,
+      `Your data will be stored near the first caller and cannot be moved later. To choose a location, set CONCLAVE_LOCATION_HINT in ${file} before deploying.`,
     !servesPublicAddress(vars) &&
-      "Only callers that your `authenticate` accepts are served. Without one, set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN.",
+      "Only callers that your `authenticate` accepts will be served. If you do not use `authenticate`, set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN.",
   ];
   return notes.filter(Boolean).join("\n");
 }
@@ -113,7 +118,7 @@ async function upload(wrangler, deploy, secrets) {
   const { code, records } = await wrangler.run([...deploy, ...(secrets ? [`--secrets-file=${file}`] : [])]);
   if (records.some((record) => record.code === CPU_LIMIT_NEEDS_PAID_PLAN)) {
     throw new Failure(
-      "your account is on the free plan; change it to the Workers Paid plan, and run this command again. Do not remove `limits.cpu_ms` instead: the free plan's 10 ms of CPU time would end every connection.",
+      "your account is on the free plan; upgrade to the Workers Paid plan and run this command again. Do not remove `limits.cpu_ms` as a workaround: the free plan's CPU limit of 10 ms would terminate every connection.",
     );
   }
   const targets = records.find((record) => record.targets)?.targets;

@@ -21,7 +21,7 @@ import { SECRET_NAME } from "../shared/variables.mjs";
 export function readSettings(wrangler, choice) {
   const config = read(wrangler, choice);
   if (config.userConfigPath === undefined)
-    throw new Failure("this folder has no wrangler.jsonc; `conclave init` makes a project that has one");
+    throw new Failure("no wrangler.jsonc found in this folder; run `conclave init` to create a project");
   const file = path.relative(".", config.userConfigPath);
   const vars = Object.fromEntries(Object.entries(config.vars).filter(([name]) => name.startsWith("CONCLAVE_")));
   const settings = { ...config, file, name: config.name ?? "", vars };
@@ -50,10 +50,10 @@ function read(wrangler, { config, env }) {
 
 function mistakeIn(/** @type {Settings} */ { name, vars, durable_objects }) {
   if (name === "") return "`name` is missing";
-  if (!vars.CONCLAVE_IDENTIFIER) return "CONCLAVE_IDENTIFIER is missing in `vars`";
+  if (!vars.CONCLAVE_IDENTIFIER) return "CONCLAVE_IDENTIFIER is missing from `vars`";
   const secret = Object.keys(vars).find((variable) => SECRET_NAME.test(variable));
-  if (secret) return `a secret does not belong in \`vars\`; use \`npx wrangler secret put ${secret}\``;
+  if (secret) return `secrets must not be stored in \`vars\`; use \`npx wrangler secret put ${secret}\``;
   const bound = durable_objects.bindings.map((binding) => binding.name);
   const unbound = workerConfig().durable_objects?.bindings.find((binding) => !bound.includes(binding.name));
-  return unbound && `the binding ${JSON.stringify(unbound)} is missing in \`durable_objects\``;
+  return unbound && `the binding ${JSON.stringify(unbound)} is missing from \`durable_objects\``;
 }

@@ -15,7 +15,7 @@ const GET_SIGNER = "/conclave.registry.v1.RegistryService/GetSigner";
  * The error message of a backend that cannot fetch its JWT key set, as defined in `edge/src/authentication.rs`. The
  * backend keeps retrying.
  */
-export const NO_KEYS = "the keys that tokens are signed with cannot be had";
+export const NO_KEYS = "the keys for verifying tokens are unavailable";
 
 /**
  * The gRPC status for a missing or invalid credential. It concerns only the probe itself, and says nothing about the
@@ -64,7 +64,7 @@ export async function whyNotServing(origin, signal, token) {
     const { status, message } = await call(origin + path, signal, token);
     if (message !== undefined && status !== UNAUTHENTICATED) return message;
   }
-  return "its health check fails";
+  return "its health check is failing";
 }
 
 /**

@@ -11,7 +11,8 @@ export class Host {
   /** Parses the value of `--host`. */
   static parse(/** @type {string} */ text) {
     if (text === "localhost") return Host.LOCAL;
-    if (net.isIP(text) === 0) throw new UsageFailure("--host must be an IP address, such as 0.0.0.0 for all of them");
+    if (net.isIP(text) === 0)
+      throw new UsageFailure("--host must be an IP address, such as 0.0.0.0 to listen on all interfaces");
     return new Host(text);
   }
 

@@ -16,32 +16,32 @@ import { Server } from "./server.mjs";
 
 export const main = defineCommand(
   {
-    about: "Serves the backend, the site and the folder `app` on this machine.",
+    about: "Serves the backend, the site and the `app` folder on this machine.",
     options: {
       host: {
         type: "string",
         usage: "--host ADDRESS",
-        help: `Where to listen; in a container, use 0.0.0.0 [default: ${HOST}]`,
+        help: `Address to listen on; use 0.0.0.0 in a container [default: ${HOST}]`,
       },
       port: {
         type: "string",
         usage: "--port N",
-        help: "The port; 0 picks a free one [default: $CONCLAVE_PORT, or 8787]",
+        help: "Port to listen on; 0 picks a free one [default: $CONCLAVE_PORT, or 8787]",
       },
-      state: { type: "string", usage: "--state DIR", help: "Where the data is kept [default: .conclave/state]" },
-      fresh: { type: "boolean", usage: "--fresh", help: "Start with no data, and keep none" },
+      state: { type: "string", usage: "--state DIR", help: "Folder to store data in [default: .conclave/state]" },
+      fresh: { type: "boolean", usage: "--fresh", help: "Start with empty storage, and discard it on exit" },
       var: {
         type: "string",
         multiple: true,
         usage: "--var NAME=VALUE",
-        help: `Set a variable of the backend, over those in ${VARIABLES_FILE}. Repeatable`,
+        help: `Set a backend variable, overriding ${VARIABLES_FILE}. Can be repeated`,
       },
-      direct: { type: "boolean", usage: "--direct", help: "Do not start the gateway, which adds native gRPC" },
+      direct: { type: "boolean", usage: "--direct", help: "Run without the gateway, which provides native gRPC" },
     },
-    details: `Prints one line on standard output, \`ready http://${HOST}:PORT\`, when it can serve. Ctrl-C stops it.`,
+    details: `Prints a single line to standard output, \`ready http://${HOST}:PORT\`, once it is serving. Press Ctrl-C to stop.`,
   },
   async (options) => {
-    if (options.fresh && options.state) throw new UsageFailure("use either --fresh or --state");
+    if (options.fresh && options.state) throw new UsageFailure("--fresh and --state cannot be used together");
     const port = wholeNumber("--port", options.port ?? process.env.CONCLAVE_PORT ?? "8787", 65_535, 0);
     const host = Host.parse(options.host ?? HOST);
     const own = { ...variablesOfFile(), ...assignments(options.var) };
@@ -68,12 +68,12 @@ export const main = defineCommand(
         [
           "",
           "Native gRPC",
-          gateway ? "on the same port" : `off${options.direct ? "" : `; it needs the package ${GATEWAY_PACKAGE}`}`,
+          gateway ? "on the same port" : `off${options.direct ? "" : `; install ${GATEWAY_PACKAGE} to enable it`}`,
         ],
-        ["", "Data", options.fresh ? "removed at the end" : `kept in ${state}`],
+        ["", "Data", options.fresh ? "discarded on exit" : `stored in ${state}`],
       ];
       if (!host.isLocal && !isOn(own.CONCLAVE_AUTH_ENABLED))
-        console.error(`warning: every machine that reaches ${host.address} can use this backend without a credential`);
+        console.error(`warning: any machine that can reach ${host.address} can use this backend without a credential`);
       console.error(`\n${table(rows, 3)}\n\nPress Ctrl-C to stop.`);
       console.log(`ready ${origin}`);
     });

@@ -51,8 +51,8 @@ export async function holdPort(/** @type {Host} */ host, /** @type {number} */ p
 }
 
 function unusable(/** @type {number} */ port, /** @type {NodeJS.ErrnoException} */ { code }) {
-  if (code === "EADDRNOTAVAIL") return new Failure("this machine does not have the address of --host");
+  if (code === "EADDRNOTAVAIL") return new Failure("the --host address does not belong to this machine");
   const problem =
-    code === "EADDRINUSE" ? "is in use: stop the program that uses it, or" : `cannot be opened (${code}):`;
-  return new Failure(`port ${port} ${problem} choose another with --port (0 picks a free one)`);
+    code === "EADDRINUSE" ? "is in use: stop the program that is using it, or" : `cannot be opened (${code}):`;
+  return new Failure(`port ${port} ${problem} choose another port with --port (0 picks a free one)`);
 }

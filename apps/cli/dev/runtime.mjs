@@ -95,9 +95,9 @@ export class Runtime {
       if (running !== this.#wanted) continue;
       deathsInARow = Date.now() - began < SETTLED_MS ? deathsInARow + 1 : 1;
       if (!this.#hasAnswered && deathsInARow >= DEATHS_BEFORE_ANSWER_MAX) {
-        throw new Failure(`the runtime died ${deathsInARow} times before it answered (${how}); see its output above`);
+        throw new Failure(`the runtime died ${deathsInARow} times during startup (${how}); see its output above`);
       }
-      console.error(`the runtime died (${how}); starting it again on the same state`);
+      console.error(`the runtime died (${how}); restarting it with the same state`);
       await setTimeout(backoffMs(deathsInARow), undefined, { signal });
     }
   }

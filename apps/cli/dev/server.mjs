@@ -67,10 +67,11 @@ export class Server {
       this.#runtime.whyNotServing(),
     ]);
     clearTimeout(deadline);
-    if (reason === NO_KEYS) console.error("waiting for the key set of CONCLAVE_AUTH_JWKS_URL: start its server");
+    if (reason === NO_KEYS)
+      console.error("waiting for the key set from CONCLAVE_AUTH_JWKS_URL; start the server that provides it");
     while (reason === NO_KEYS) reason = await this.#runtime.whyNotServing();
     if (reason === undefined) return origin;
-    const problem = `the backend started but does not serve: ${reason}; see its log above`;
+    const problem = `the backend started but is not serving: ${reason}; see its log above`;
     if (!keepsRunning)
       throw new Failure(`${problem}\nTo keep it running for a restore, set CONCLAVE_OPERATOR_TOKEN with --var.`);
     console.error(`warning: ${problem}`);
@@ -96,7 +97,9 @@ export class Server {
     const { host, port } = this.#address;
     const args = ["--listen", host.withPort(port), "--upstream", this.#runtime.origin];
     const { child, ended } = this.#children.start(program, args, { stdio: ["ignore", "pipe", 2] });
-    ended.then((how) => this.#children.stop(new Failure(`the gateway has ended (${how}); --direct serves without it`)));
+    ended.then((how) =>
+      this.#children.stop(new Failure(`the gateway exited (${how}); use --direct to run without it`)),
+    );
     const [line] = await once(/** @type {NodeJS.ReadableStream} */ (child.stdout), "data");
     return host.origin(Number(String(line).split(":").at(-1)));
   }

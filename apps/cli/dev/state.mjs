@@ -62,7 +62,7 @@ export class State {
       // An empty file counts as in use, because its process may still be writing it.
       if (start !== undefined && (recorded === "" || recorded === start)) {
         throw new Failure(
-          `process ${pid} uses the data in ${this.folder}: stop it, or use --state or --fresh.\nIf it is another program, delete ${file}.`,
+          `process ${pid} is using the data in ${this.folder}: stop it, or use --state or --fresh.\nIf that process is unrelated to Conclave, delete ${file}.`,
         );
       }
       fs.rmSync(file, { force: true });

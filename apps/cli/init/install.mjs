@@ -11,7 +11,7 @@ export const MANAGER = /^(bun|pnpm)\//.exec(process.env.npm_config_user_agent ??
 
 /** Installs the packages of the app in `folder`. Bun and pnpm show their own progress. */
 export async function install(/** @type {string} */ folder) {
-  console.error(`Installing the packages in ${folder}. With an empty cache, this can take a few minutes.`);
+  console.error(`Installing packages in ${folder}. This can take a few minutes if they are not cached.`);
   const flags = MANAGER === "npm" ? "--no-audit --no-fund --no-color --loglevel=http" : "";
   // On Windows, npm is a script that only a shell can start.
   const child = spawn(`${MANAGER} install ${flags}`, {
@@ -21,7 +21,9 @@ export async function install(/** @type {string} */ folder) {
   });
   const [[status]] = await Promise.all([once(child, "close"), child.stderr && showLog(child.stderr)]);
   if (status !== 0)
-    throw new Failure(`the app is in ${folder}, but its packages are not installed; run \`${MANAGER} install\` there`);
+    throw new Failure(
+      `created the app in ${folder}, but failed to install its packages; run \`${MANAGER} install\` there`,
+    );
 }
 
 /** Shows the number of downloads in npm's log as a progress line, and forwards npm's errors. */

@@ -11,10 +11,10 @@ import { newSecret } from "../shared/secrets.mjs";
 import { install, MANAGER } from "./install.mjs";
 import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
 
-const STAND_IN_LOGIN = ["# Only for your own machine: see worker/login.ts.", "STAND_IN_LOGIN=local"];
+const STAND_IN_LOGIN = ["# For local development only: see worker/login.ts.", "STAND_IN_LOGIN=local"];
 
 const OPERATOR_TOKEN = [
-  "# For the operator's commands on this machine. `conclave deploy` makes another one.",
+  "# Used by `conclave operate` on this machine. `conclave deploy` generates a separate token.",
   `CONCLAVE_OPERATOR_TOKEN=${newSecret()}`,
 ];
 
@@ -44,7 +44,7 @@ const TEMPLATES = new Map([
 
 const PACKAGES = ["@conclave/client", "conclave"];
 
-const QUIET_LOG = ["# Otherwise the backend prints a line for every call.", "CONCLAVE_REQUEST_LOGGER=false"];
+const QUIET_LOG = ["# Stops the backend from logging every call.", "CONCLAVE_REQUEST_LOGGER=false"];
 
 /** Cloudflare's limit on the length of a Worker's name when preview URLs are enabled. */
 const WORKER_NAME_LENGTH_MAX = 54;
@@ -87,21 +87,22 @@ export const main = defineCommand(
       from: {
         type: "string",
         usage: "--from DIR",
-        help: "Take the packages from this release folder [default: where this command came from]",
+        help: "Install the packages from this release folder [default: the source of this command]",
       },
       "no-install": { type: "boolean", usage: "--no-install", help: "Do not install the packages" },
     },
-    details: `FOLDER must be new or empty. The templates:
+    details: `FOLDER must be new or empty.
 
-  chat       People sign in, and talk to each other and to the app's agent. In React.
-  assistant  The chat, with a language model behind its agent.
-  plain      The backend, and a small page without a framework or a login.`,
+Templates:
+  chat       A React app in which people sign in and talk to each other and to the app's agent.
+  assistant  The chat app, with a language model behind its agent.
+  plain      The backend and a small page, without a framework or a login.`,
   },
   async (options, folder) => {
     const { template: name = "chat" } = options;
     const template = TEMPLATES.get(name);
     if (template === undefined) {
-      throw new UsageFailure(`there is no template "${name}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
+      throw new UsageFailure(`unknown template "${name}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
     }
     // Fail early in an unbuilt checkout. Its manifest is not marked private, so npm would otherwise fetch these package
     // names from the registry.
@@ -119,7 +120,7 @@ export const main = defineCommand(
       `${MANAGER} run dev`,
     ];
     console.log(`\nYour app is ready. Start it with:\n\n  ${steps.join("\n  ")}\n`);
-    console.log("Then open the address that it prints. The app's README.md says which file does what.\n");
+    console.log("Then open the address that it prints. See the app's README.md for a guide to its files.\n");
   },
 );
 
@@ -131,7 +132,7 @@ function warnOfOldNode(/** @type {string} */ folder) {
   const needed = JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).engines.node.replace(">=", "");
   const { node } = process.versions;
   if (node.localeCompare(needed, "en", { numeric: true }) < 0)
-    console.error(`warning: the app needs Node ${needed} or later, and this is ${node}`);
+    console.error(`warning: the app needs Node ${needed} or later, but you are running ${node}`);
 }
 
 /**

@@ -34,7 +34,9 @@ export function writeChecksums(/** @type {string} */ folder) {
 /** Throws if a package's archive is missing or does not match its checksum. */
 export function checkArchive(/** @type {string} */ folder, /** @type {string} */ name) {
   if (fs.readFileSync(path.join(folder, CHECKSUMS), "utf8").includes(checksumLine(folder, archiveName(name)))) return;
-  throw new Failure(`${path.join(folder, archiveName(name))} does not match its checksum; get the release again`);
+  throw new Failure(
+    `${path.join(folder, archiveName(name))} does not match its checksum; download or build the release again`,
+  );
 }
 
 /** Returns the names of the gateway packages in a release folder. */
@@ -57,6 +59,6 @@ export function ownReleaseFolder() {
     if (fs.existsSync(path.join(folder, CHECKSUMS))) return folder;
   }
   throw new UsageFailure(
-    `this release is not on npm; name the folder that has its archives and ${CHECKSUMS} with --from`,
+    `this release is not on npm; pass the folder that contains its archives and ${CHECKSUMS} with --from`,
   );
 }

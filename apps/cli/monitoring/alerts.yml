@@ -16,12 +16,12 @@ groups:
         expr: conclave_shard_up == 0
         for: 10m
         labels: { severity: critical }
-        annotations: { summary: "Shard {{ $labels.shard }} does not answer." }
+        annotations: { summary: "Shard {{ $labels.shard }} is not responding." }
       - alert: ConclavePublishesPaused
         expr: conclave_shard_paused == 1
         for: 7m # A Worker repeats a shard's report for five minutes, even if the pause took a second.
         labels: { severity: critical }
-        annotations: { summary: "A reshard has paused the publishes of shard {{ $labels.shard }}." }
+        annotations: { summary: "A reshard has paused publishes on shard {{ $labels.shard }}." }
       - alert: ConclaveShardHalfFull
         expr: conclave_shard_storage_bytes / on (job, instance) group_left conclave_shard_capacity_bytes >= 0.5
         for: 15m
@@ -41,12 +41,12 @@ groups:
         expr: conclave_more_shards_advised == 1
         for: 6h
         labels: { severity: warning }
-        annotations: { summary: "Shard {{ $labels.shard }} stays 40 % full although its archive keeps up." }
+        annotations: { summary: "Shard {{ $labels.shard }} is still 40 % full even though archiving is keeping up." }
       - alert: ConclaveArchiveBehind
         expr: conclave_archive_lag_seconds > 3600
         for: 1h
         labels: { severity: warning }
-        annotations: { summary: "Old bodies are not leaving shard {{ $labels.shard }}." }
+        annotations: { summary: "Archiving is falling behind on shard {{ $labels.shard }}." }
       - alert: ConclaveArchiveAlmostFull
         expr: conclave_archive_bytes / on (job, instance) group_left () (conclave_archive_capacity_bytes > 0) >= 0.8
         for: 15m
@@ -65,12 +65,12 @@ groups:
         expr: sum by (job) (increase(grpc_server_handled_total{job="conclave",grpc_code=~"Internal|DataLoss"}[10m])) > 0
         for: 0m
         labels: { severity: warning }
-        annotations: { summary: "Calls fail an internal check." }
+        annotations: { summary: "Calls are failing an internal check." }
       - alert: ConclaveCallsFailing
         expr: sum by (job) (rate(grpc_server_handled_total{job="conclave",grpc_type="unary",grpc_code=~"Unavailable|DeadlineExceeded"}[5m])) / sum by (job) (rate(grpc_server_handled_total{grpc_type="unary"}[5m])) > 0.05
         for: 10m
         labels: { severity: critical }
-        annotations: { summary: "More than 5 % of the calls fail or time out." }
+        annotations: { summary: "More than 5 % of calls are failing or timing out." }
       - alert: ConclavePublishesRejected
         expr: sum by (job, reason) (rate(xmtp_publish_rejections_total[5m])) > 1
         for: 15m
@@ -85,12 +85,12 @@ groups:
         expr: rate(xmtp_scw_verifications_total{result="error"}[5m]) > 0
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "Wallet signatures get no verdict." }
+        annotations: { summary: "Wallet signatures cannot be verified." }
       - alert: ConclaveKeySetFailing
         expr: increase(xmtp_auth_jwks_refresh_total{result="error"}[10m]) > 0
         for: 15m
         labels: { severity: warning }
-        annotations: { summary: "Fetching the key set fails." }
+        annotations: { summary: "The key set cannot be fetched." }
       - alert: ConclaveCallersLimited
         expr: sum by (job, category) (rate(xmtp_rate_limit_rejections_total[5m])) > 1
         for: 15m

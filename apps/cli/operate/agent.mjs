@@ -39,14 +39,14 @@ export async function checkAgent(route) {
     const advice =
       error instanceof AgentRefusal
         ? []
-        : [`Read the Worker's log. If it has no agent, let it answer 404 below ${ROUTE_PATH}.`];
-    return { state: "fails", problem: `it cannot be checked, because ${error.message}`, advice };
+        : [`Check the Worker's log. If the Worker has no agent, make it return 404 for paths under ${ROUTE_PATH}.`];
+    return { state: "fails", problem: `it could not be checked: ${error.message}`, advice };
   }
   if (answer.problems.length === 0) return { state: "works", advice: [] };
   const [{ code, message }] = answer.problems;
   const advice = FINAL_CODES.includes(code)
     ? successorAdvice(answer.name)
-    : ["Fix the cause, and run `conclave operate status`. The Worker's log has the details."];
+    : ["Fix the cause, then run `conclave operate status`. See the Worker's log for details."];
   return { state: "fails", problem: quoted(`${code}: ${message}`), advice };
 }
 
@@ -56,14 +56,14 @@ export async function checkAgent(route) {
  * @returns {string[]}
  */
 export const agentWarnings = ({ state, problem, advice }) =>
-  state === "fails" ? [[`your agent does not work: ${problem}`, ...advice].join("\n")] : [];
+  state === "fails" ? [[`your agent is not working: ${problem}`, ...advice].join("\n")] : [];
 
 function successorAdvice(/** @type {string | undefined} */ name) {
   const former = name ? quoted(name) : "";
   return [
-    "It needs a successor, unless you can undo the cause.",
+    "Unless you can undo the cause, replace the agent with a successor:",
     `  1. Run \`conclave operate suspend-name\` for ${former || "its name"}.`,
     `  2. Return { name: "A-NEW-NAME", formerly: [${former}] } from the agent's \`options\`, and deploy.`,
-    "     If the agent has had other names, put them into `formerly` as well.",
+    "     If the agent has had other names, add them to `formerly` as well.",
   ];
 }

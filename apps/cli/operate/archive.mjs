@@ -20,7 +20,7 @@ const FORMAT = "conclave-backup-1";
 
 const sha256 = (/** @type {Buffer | string} */ content) => createHash("sha256").update(content).digest("hex");
 const pageName = (/** @type {string} */ object, /** @type {number} */ number) => {
-  if (!/^[a-z0-9-]+$/.test(object)) throw new Failure(`"${object}" is not the name of an object`);
+  if (!/^[a-z0-9-]+$/.test(object)) throw new Failure(`invalid object name "${object}"`);
   return `${object}/${String(number).padStart(6, "0")}.page`;
 };
 
@@ -36,7 +36,7 @@ export class Archive {
   /** Throws if this location already contains a completed backup. */
   async requireUnused() {
     if ((await this.#store.read(MANIFEST)) !== undefined)
-      throw new Failure(`${this.place} already contains a backup; choose another place`);
+      throw new Failure(`${this.place} already contains a backup; choose another location`);
   }
 
   writeManifest(/** @type {Manifest} */ manifest) {
@@ -47,23 +47,24 @@ export class Archive {
   /** @returns {Promise<Manifest>} */
   async readManifest() {
     const bytes = await this.#store.read(MANIFEST);
-    if (!bytes) throw new Failure(`${this.place} has no ${MANIFEST}: it is not a backup, or the backup did not finish`);
+    if (!bytes)
+      throw new Failure(`${this.place} has no ${MANIFEST}: either it is not a backup, or the backup did not finish`);
     let file;
     try {
       file = JSON.parse(bytes.toString());
     } catch {
       // Expected: a SyntaxError.
-      throw this.#damaged(MANIFEST, "is not JSON");
+      throw this.#damaged(MANIFEST, "is not valid JSON");
     }
     if (file?.format !== FORMAT)
-      throw new Failure(`${this.place} is not in the format ${FORMAT}; it may need a later release`);
+      throw new Failure(`${this.place} is not in the ${FORMAT} format; reading it may require a newer release`);
     if (file.sha256 !== sha256(JSON.stringify(file.manifest ?? null)))
       throw this.#damaged(MANIFEST, "does not match its checksum");
     // Reject old backups with extra parts, because a restore must not report success while skipping some of the data.
     const extra = Object.keys(file.manifest).find((part) => file.manifest[part]?.pages?.length > 0);
     if (extra !== undefined)
       throw new Failure(
-        `the backup in ${this.place} is from version 0.5.0 or earlier, and can no longer be read: it has the part ${quoted(extra)}. Use the build that made it`,
+        `the backup in ${this.place} is from version 0.5.0 or earlier and can no longer be read: it contains the part ${quoted(extra)}. Use the build that created it`,
       );
     return file.manifest;
   }
@@ -71,7 +72,7 @@ export class Archive {
   /** @param {string} object @param {number} number @param {string} checksum @param {Buffer} page */
   writePage(object, number, checksum, page) {
     if (sha256(page) !== checksum)
-      throw new Failure(`${pageName(object, number)} was damaged on its way from the deployment`);
+      throw new Failure(`${pageName(object, number)} was corrupted in transit from the deployment`);
     return this.#store.write(pageName(object, number), page);
   }
 

@@ -43,8 +43,8 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
 function pinAdvice(/** @type {Manifest} */ { registry }) {
   if (registry?.isPinned !== false) return [];
   return [
-    "if this deployment loses its data, it starts again with a new key, and a restore breaks the devices and exports made since. " +
-      `Set this variable now, so that it waits for the restore:\n  CONCLAVE_REGISTRY_KEY=${registry.firstKey}`,
+    "if this deployment loses its data, it will restart with a new key, and a later restore will break any devices and exports created in the meantime. " +
+      `Set this variable now, so that it waits for the restore instead:\n  CONCLAVE_REGISTRY_KEY=${registry.firstKey}`,
   ];
 }
 
@@ -87,7 +87,7 @@ async function copyBackend(deployment, archive, manifest) {
         manifest.pages[object].push(fields.sha256);
         manifest.bytes += data.length;
         request.cursor = fields.cursor;
-        progress(`Copied ${size(manifest.bytes)}; ${finished} of ${objects.length} objects are done`);
+        progress(`Copied ${size(manifest.bytes)}; ${finished} of ${objects.length} objects done`);
       }
       finished += 1;
     });

@@ -38,25 +38,25 @@ export const OPTIONS = /** @type {const} */ ({
   url: {
     type: "string",
     usage: "--url URL",
-    help: "The deployment [default: $CONCLAVE_URL, or http://127.0.0.1:8787]",
+    help: "Address of the deployment [default: $CONCLAVE_URL, or http://127.0.0.1:8787]",
   },
   json: { type: "boolean", usage: "--json", help: "Print the result or the error as JSON" },
   verbose: VERBOSE_OPTION,
   yes: { type: "boolean", short: "y", usage: "-y, --yes", help: "Do not ask for confirmation" },
-  help: { type: "boolean", short: "h", usage: "-h, --help", help: "Print help, also for one command" },
-  limit: { type: "string", usage: "--limit N", help: "How many to list, up to 1000 [default: 20]" },
-  days: { type: "string", usage: "--days N", help: "How long the token is valid, up to 365 [default: 7]" },
-  "keep-registry": { type: "boolean", usage: "--keep-registry", help: "Keep the present names, suspensions and keys" },
+  help: { type: "boolean", short: "h", usage: "-h, --help", help: "Print general help, or help for the given command" },
+  limit: { type: "string", usage: "--limit N", help: "Number of entries to list, up to 1000 [default: 20]" },
+  days: { type: "string", usage: "--days N", help: "Days until the token expires, up to 365 [default: 7]" },
+  "keep-registry": { type: "boolean", usage: "--keep-registry", help: "Keep the current names, suspensions and keys" },
   "backend-only": { type: "boolean", usage: "--backend-only", help: "Do not call the agent in your Worker" },
   "accept-pause": {
     type: "boolean",
     usage: "--accept-pause",
-    help: "If the copy cannot catch up with publishes, pause them for as long as it needs",
+    help: "If the copy cannot keep up with publishes, pause them for as long as necessary",
   },
   now: {
     type: "boolean",
     usage: "--now",
-    help: "Use the new key at once, without giving clients ten minutes to learn it",
+    help: "Use the new key immediately, instead of giving clients ten minutes to fetch it",
   },
 });
 
@@ -69,89 +69,93 @@ export const COMMON_OPTIONS = /** @type {const} */ (["url", "json", "verbose", "
 export const ARGUMENT_READERS = { USER: userIdOf, NAME: agentNameOf };
 
 const CALLER =
-  "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, user:USER_ID, program:NAME, agent:AGENT_ID or ip:ADDRESS,\nas `callers` prints it.";
-const PLACE = `PLACE is a folder, or r2://BUCKET/PREFIX. A bucket needs the environment variables R2_ACCESS_KEY_ID,
+  "CALLER is api_key:NAME[@ADDRESS], jwt:ISSUER#SUBJECT, user:USER_ID, program:NAME, agent:AGENT_ID or ip:ADDRESS,\nas printed by `callers`.";
+const PLACE = `PLACE is a folder or r2://BUCKET/PREFIX. For a bucket, set the environment variables R2_ACCESS_KEY_ID,
 R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.com).`;
 
 /** @type {Record<string, Command>} */
 export const COMMANDS = {
   status: {
     options: ["backend-only"],
-    summary:
-      "Show the health of the backend and of your agent, the main settings, and the state and size of every object",
+    summary: "Show backend and agent health, the main settings, and the state and size of every object",
     details:
-      "Exits with 3 after a warning: your agent does not work, an object is not serving, it is time to reshard, or an archive fails or fills up.",
+      "Exits with 3 if there is a warning: your agent is not working, an object is not serving, it is time to reshard,\nor an archive is failing or filling up.",
     run: status,
   },
   topics: {
     options: ["limit"],
     summary: "List the largest topics",
-    details: "Measures every envelope in small steps, so it takes a while on a large deployment.",
+    details: "Scans every envelope in small batches, so it can take a while on a large deployment.",
     run: topics,
   },
   callers: {
     options: ["limit"],
     summary: "List the callers that have published and uploaded the most",
     details:
-      "The figures are estimates, and include envelopes that were deleted since. Small and idle callers are left out.",
+      "The figures are estimates, and include envelopes that have since been deleted. Low-volume and idle callers are omitted.",
     run: callers,
   },
   "delete-topic": {
     argument: "TOPIC...",
-    summary: "Delete every envelope of one or more topics",
+    summary: "Delete every envelope in one or more topics",
     details:
-      "TOPIC is hexadecimal, as `topics` prints it. Callers can still publish to the topic, so suspend an abuser first.",
+      "TOPIC is in hexadecimal, as printed by `topics`. Callers can still publish to the topic, so suspend an abusive caller first.",
     run: deleteTopic,
   },
   "delete-file": {
     argument: "DIGEST...",
     summary: "Delete one or more files",
-    details: "DIGEST is the end of the file's address. Callers can upload the file again, so suspend an abuser first.",
+    details:
+      "DIGEST is the last part of the file's URL. Callers can upload the file again, so suspend an abusive caller first.",
     run: deleteFile,
   },
   "suspend-caller": {
     argument: "CALLER",
-    summary: "Reject the calls of a caller",
+    summary: "Reject all calls from a caller",
     details: CALLER,
     run: suspension("suspend", "caller"),
   },
   "resume-caller": {
     argument: "CALLER",
-    summary: "End the suspension of a caller",
+    summary: "Lift a caller's suspension",
     details: CALLER,
     run: suspension("resume", "caller"),
   },
   "suspend-name": { argument: "NAME", summary: "Suspend a device or agent", run: suspension("suspend", "name") },
-  "resume-name": { argument: "NAME", summary: "End the suspension of a name", run: suspension("resume", "name") },
+  "resume-name": {
+    argument: "NAME",
+    summary: "Lift the suspension of a device or agent",
+    run: suspension("resume", "name"),
+  },
   suspended: { summary: "List the suspended names and callers", run: suspended },
   devices: {
     argument: "USER",
-    summary: "List the devices of a user",
-    details: "USER is user:ID, or only the id.",
+    summary: "List a user's devices",
+    details: "USER is user:ID, or just the id.",
     run: devices,
   },
   "retire-device": {
     argument: "NAME",
-    summary: "Retire a user's device, for ever",
-    details: "NAME begins with u-, as `devices` prints it. With the login, the user can still add a new device.",
+    summary: "Permanently retire a user's device",
+    details: "NAME starts with u-, as printed by `devices`. A user who can still sign in can add a new device.",
     run: retireDevice,
   },
   "erase-user": {
     argument: "USER",
     options: ["backend-only"],
-    summary: "Erase a user from the backend and from your agent, for ever",
-    details: `It retires the user's devices. Your agent forgets its direct conversations with them.
-If it is a successor, its predecessors' stores are deleted, with every user's conversations.
+    summary: "Permanently erase a user from the backend and from your agent",
+    details: `Retires the user's devices and erases your agent's direct conversations with them.
+If your agent is a successor, its predecessors' stores are deleted too, including every other user's conversations.
 
-First end the user's login. If the command is interrupted, run it again. Run it again after a restore too.`,
+Revoke the user's login first. Run the command again if it is interrupted, and after any restore.`,
     run: eraseUser,
   },
   token: {
     argument: "NAME",
     options: ["days"],
-    summary: "Print a token that registers a name once",
+    summary: "Print a one-time token for registering a name",
     details:
-      "The client passes it as `admissionToken`. It also works for a reserved name, and replaces the name's earlier token.",
+      "The client passes the token as `admissionToken`. It also works for reserved names, and replaces any earlier token for the name.",
     run: token,
   },
   "rotate-key": {
@@ -163,16 +167,16 @@ First end the user's login. If the command is interrupted, run it again. Run it 
   backup: {
     argument: "PLACE",
     options: ["backend-only"],
-    summary: "Copy all of the backend's data, while the deployment serves",
-    details: `${PLACE}\n\nKeep the backup secret: it has the keys for push, and can have the Registry's private key.
-Exits with 3 if it has copied the backend, but your agent does not work, or a deployment
-that is not on this machine lacks CONCLAVE_REGISTRY_KEY.`,
+    summary: "Back up all of the backend's data while the deployment keeps serving",
+    details: `${PLACE}\n\nKeep the backup secret: it contains the push keys, and may contain the Registry's private key.
+Exits with 3 if the backup succeeded but your agent is not working, or if CONCLAVE_REGISTRY_KEY
+is not set on a remote deployment.`,
     run: backUp,
   },
-  "abort-backup": { summary: "Drop the snapshot of an abandoned backup", run: abortBackup },
+  "abort-backup": { summary: "Discard the snapshot of an abandoned backup", run: abortBackup },
   verify: {
     argument: "PLACE",
-    summary: "Check a backup's checksums, without a deployment",
+    summary: "Verify a backup's checksums without contacting a deployment",
     details: PLACE,
     run: verify,
   },
@@ -180,27 +184,28 @@ that is not on this machine lacks CONCLAVE_REGISTRY_KEY.`,
     argument: "PLACE",
     options: ["keep-registry"],
     summary: "Replace the backend's data with a backup, and check your agent",
-    details: `${PLACE}\n\nThe deployment needs the backup's identifier and Registry seed, and gets the backup's number of shards.
+    details: `${PLACE}\n\nThe deployment must have the same identifier and Registry seed as the backup, and takes on the backup's shard count.
 It serves no data until the restore finishes. If the restore is interrupted, run it again.
 
-Exits with 3 if your agent does not work. An agent that has lost its key needs a successor,
-and the command then prints the steps.`,
+Exits with 3 if your agent is not working. If the agent has lost its key, the command prints the steps
+for replacing it with a successor.`,
     run: restore,
   },
   reshard: {
     argument: "N",
     options: ["accept-pause"],
-    summary: "Take the deployment to N shards",
-    details: `N is a multiple of the present count, up to ${SHARDS_MAX}. The shards are copied while they serve, and the command
-first says how long it expects that to take. At the end, publishes pause for a few seconds, and clients retry them.
+    summary: "Increase the number of shards to N",
+    details: `N must be a multiple of the current shard count, up to ${SHARDS_MAX}. The command prints a time estimate, then copies the
+shards while they keep serving. At the end, publishes pause for a few seconds, and clients retry them.
 
-Ctrl-C gives up, unless the last step of the copy has begun. A small deployment gets there at once.
-The command goes on if its terminal closes, and retries a lost connection during the copy. If it dies, run it
-again within an hour. Otherwise the deployment gives up by itself, or finishes if the pause had begun.`,
+Ctrl-C aborts the reshard, unless the copy has reached its last step, which a small deployment does almost immediately.
+The command keeps running if its terminal closes, and reconnects if the connection drops during the copy. If it is
+killed, run it again within an hour. Otherwise the deployment aborts the reshard on its own, or completes it if the
+pause had already started.`,
     run: reshard,
   },
   "abort-reshard": {
-    summary: "Give up a reshard, and keep the present shards",
+    summary: "Abort a reshard and keep the current shards",
     run: abortReshard,
   },
 };

@@ -104,15 +104,17 @@ export class Deployment {
     if (!headers.has(OWN_ANSWER)) {
       throw httpFailure(
         status,
-        `a proxy or another server at ${this.url} answered ${command} with HTTP ${status}, in place of the deployment; ` +
+        `a proxy or another server at ${this.url} intercepted the ${command} request and returned HTTP ${status}; ` +
           (status === 413
-            ? "raise its limit for request bodies"
+            ? "raise its request body size limit"
             : "check the address and its path, the proxy and the deployment's log"),
       );
     }
     if (status === 401) throw new Failure(`${this.url} ${REJECTS_TOKEN}`);
     if (status === 404)
-      throw new Failure(`${this.url} has no operator commands; set its secret CONCLAVE_OPERATOR_TOKEN to enable them`);
+      throw new Failure(
+        `operator commands are disabled at ${this.url}; set the deployment's CONCLAVE_OPERATOR_TOKEN secret to enable them`,
+      );
     const lineEnd = body.indexOf("\n") + 1;
     let fields;
     try {
@@ -123,7 +125,7 @@ export class Deployment {
         status === 503
           ? 'a variable may be invalid, so search its log for "nothing is served"'
           : "check the address and the deployment's log";
-      throw httpFailure(status, `${this.url} gave an unexpected answer (HTTP ${status}); ${advice}`);
+      throw httpFailure(status, `${this.url} returned an unexpected response (HTTP ${status}); ${advice}`);
     }
     if (status !== 200) throw new (status === 503 ? TemporaryFailure : Refusal)(fields?.error ?? `HTTP ${status}`);
     this.#hasAnswered = true;

@@ -17,7 +17,7 @@ import { requireUnhashed } from "./registry.mjs";
 const DEVICES_AT_ONCE = 32;
 
 const LEFT =
-  "Not erased: your agent's groups and cached files, encrypted messages and files until they expire, the encrypted last two posts of each conversation, your app's logs and any data that its `onErase` does not delete, other agents, other people's devices, the user's own devices, and older backups.";
+  "Not erased: your agent's group conversations and cached files; encrypted messages and files, until they expire; the last two posts of each conversation, in encrypted form; your app's logs and any data that its `onErase` does not delete; data held by other agents, other people's devices and the user's own devices; and older backups.";
 
 /** Runs the `erase-user` command. */
 export async function eraseUser(/** @type {Context} */ { deployment, agent, argument: id, backendOnly, confirm }) {
@@ -27,11 +27,11 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
   const hasAgent = !backendOnly && (await agent.exists().catch(giveUp));
   await confirm(
     [
-      `This erases ${quoted(user)} at ${deployment.url} for ever, and retires all of the user's devices.`,
+      `This permanently erases ${quoted(user)} at ${deployment.url} and retires all of the user's devices.`,
       `Devices: ${devices.length}`,
       hasAgent
-        ? "The agent's direct conversations with these devices are erased.\nA former agent's store is deleted as a whole."
-        : "No agent takes part, so no conversation is erased.",
+        ? "The agent's direct conversations with these devices will be erased.\nThe store of any former agent will be deleted entirely."
+        : "No agent is involved, so no conversations will be erased.",
     ].join("\n"),
     "erase",
   );
@@ -44,7 +44,9 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
     const json = { ...erased, conversations, hasAgent };
     return { json, text: resultText(user, json) };
   } catch (error) {
-    throw new Failure(`${messageOf(error)}\nThe user is not erased yet. Fix the cause and run this command again.`);
+    throw new Failure(
+      `${messageOf(error)}\nThe user has not been fully erased. Fix the cause and run this command again.`,
+    );
   }
 }
 
@@ -103,7 +105,7 @@ async function requireUnsuspended(deployment, addresses) {
   if (names.length === 0) return;
   const commands = names.map((name) => `\n  conclave operate resume-name ${name}`).join("");
   throw new Failure(
-    `The agent cannot bar a device whose name is suspended. Resume it; the device stays retired:${commands}`,
+    `the agent cannot block a device while its name is suspended. Resume the name first (the device stays retired):${commands}`,
   );
 }
 
@@ -113,11 +115,13 @@ async function requireUnsuspended(deployment, addresses) {
  */
 function resultText(user, { devices, conversations, hasAgent, wasSuspended }) {
   const lines = [
-    `The backend no longer knows ${quoted(user)}. Devices erased: ${devices}`,
-    hasAgent ? `Conversations erased: ${conversations}` : "No agent took part, so no conversation is erased.",
+    `The backend no longer has a record of ${quoted(user)}. Devices erased: ${devices}`,
+    hasAgent ? `Conversations erased: ${conversations}` : "No agent was involved, so no conversations were erased.",
   ];
   if (devices + conversations === 0)
-    lines.push("Nothing was found. The id is erased already, or is spelled differently: `Dana` is not `dana`.");
-  if (wasSuspended) lines.push("The user's suspension has ended with the id. Your login must now keep the user out.");
+    lines.push(
+      "Nothing was found. Either the user has already been erased, or the id is spelled differently (ids are case-sensitive).",
+    );
+  if (wasSuspended) lines.push("Erasing the user also lifted their suspension, so your login must now keep them out.");
   return [...lines, LEFT].join("\n");
 }

@@ -19,7 +19,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
     values,
     positionals: [name, ...rest],
   } = parse(words, OPTIONS);
-  if (name !== undefined && !Object.hasOwn(COMMANDS, name)) throw new UsageFailure(`there is no command "${name}"`);
+  if (name !== undefined && !Object.hasOwn(COMMANDS, name)) throw new UsageFailure(`unknown command "${name}"`);
   if (name === undefined || values.help) {
     console.log(name === undefined ? overview(program) : helpFor(program, name));
     return values.help ? EXIT.done : EXIT.usage;
@@ -29,7 +29,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
   if (foreign) throw new UsageFailure(`${name} has no option --${foreign}`);
   const count = command.argument?.endsWith("...") ? Math.min(rest.length, 1) : rest.length;
   if (count !== (command.argument ? 1 : 0) || rest.includes("")) {
-    throw new UsageFailure(`${name} takes ${command.argument ? `one ${command.argument}` : "no argument"}`);
+    throw new UsageFailure(`${name} takes ${command.argument ? `one ${command.argument}` : "no arguments"}`);
   }
   if (values.verbose) enableVerboseLog();
   const url = values.url ?? process.env.CONCLAVE_URL ?? "http://127.0.0.1:8787";
@@ -59,7 +59,7 @@ const describe = (/** @type {readonly (keyof typeof OPTIONS)[]} */ names) =>
 
 function overview(/** @type {string} */ program) {
   return [
-    "Inspects, repairs, backs up, restores and grows a running deployment.",
+    "Inspects, repairs, backs up, restores and reshards a running deployment.",
     `Usage: ${program} COMMAND [OPTIONS]`,
     `Commands:\n${table(
       Object.entries(COMMANDS).map(([name, { summary }]) => ["", usageOf(name), summary]),
@@ -67,7 +67,7 @@ function overview(/** @type {string} */ program) {
     )}`,
     describe(COMMON_OPTIONS),
     "Set the environment variable CONCLAVE_OPERATOR_TOKEN to the deployment's secret of that name.\n" +
-      "If `conclave init`, `dev` or `deploy` made the token in this folder, the command finds it by the address.",
+      "If `conclave init`, `dev` or `deploy` generated the token in this folder, it is looked up automatically by address.",
     `Examples:\n  ${program} status --url https://conclave.example.workers.dev\n  ${program} backup backups/monday`,
   ].join("\n\n");
 }

@@ -47,7 +47,9 @@ export class PageSender {
         }
       }
     } catch (error) {
-      throw new Failure(`${messageOf(error)}\nA restore would not get through. Nothing was changed.`);
+      throw new Failure(
+        `${messageOf(error)}\nThe requests needed for a restore are not reaching the deployment. Nothing was changed.`,
+      );
     }
   }
 

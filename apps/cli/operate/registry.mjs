@@ -19,7 +19,7 @@ export function suspension(/** @type {"suspend" | "resume"} */ action, /** @type
 export async function suspended(/** @type {Context} */ { deployment }) {
   const json = await deployment.call("suspended");
   const rows = [...json.names.map((name) => ["name", name]), ...json.callers.map((caller) => ["caller", caller])];
-  return { json, text: rows.length > 0 ? table(rows, 2) : "No name or caller is suspended." };
+  return { json, text: rows.length > 0 ? table(rows, 2) : "No names or callers are suspended." };
 }
 
 /**
@@ -28,14 +28,14 @@ export async function suspended(/** @type {Context} */ { deployment }) {
  */
 export function requireUnhashed(/** @type {string} */ user) {
   if (/^~[\w-]{43}$/.test(user))
-    throw new Failure(`user:${user} is the hash of an id; give the id as your login has it`);
+    throw new Failure(`user:${user} is the hash of an id; use the original id from your login`);
 }
 
 /** Runs the `devices` command, which lists a user's devices. */
 export async function devices(/** @type {Context} */ { deployment, argument: user }) {
   const json = await deployment.call("devices", { user });
   if (json.devices.length === 0) requireUnhashed(user);
-  if (json.devices.length === 0) return { json, text: `user:${user} has no device.` };
+  if (json.devices.length === 0) return { json, text: `user:${user} has no devices.` };
   const time = (/** @type {number | null} */ ms) => (ms === null ? "" : minuteOf(ms));
   const rows = json.devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => [
     name,
@@ -43,12 +43,12 @@ export async function devices(/** @type {Context} */ { deployment, argument: use
     ...[registeredMs, openedMs, retiredMs].map(time),
   ]);
   const text = table([["DEVICE", "STATE", "REGISTERED", "OPENED", "RETIRED"], ...rows], 5);
-  return { json, text: json.hasMore ? `${text}\nOlder devices are left out.` : text };
+  return { json, text: json.hasMore ? `${text}\nOlder devices are not shown.` : text };
 }
 
 /** Runs the `retire-device` command. */
 export async function retireDevice(/** @type {Context} */ { deployment, argument: name, confirm }) {
-  await confirm(`This retires the device ${name} at ${deployment.url} for ever.`, "retire");
+  await confirm(`This permanently retires the device ${name} at ${deployment.url}.`, "retire");
   const json = await deployment.call("retire-device", { name });
   return { json, text: `The device ${name} ${json.changed ? "is now" : "was already"} retired.` };
 }
@@ -66,6 +66,6 @@ export async function rotateKey(/** @type {Context} */ { deployment, now, confir
   const from = new Date(json.signsFromMs).toISOString();
   return {
     json,
-    text: `The key ${json.key} signs new cards from ${from}.\nTake a new backup: older backups do not have this key.`,
+    text: `New cards will be signed with the key ${json.key} from ${from}.\nTake a new backup, because older backups do not contain this key.`,
   };
 }

@@ -13,7 +13,7 @@ import { ReshardProgress } from "./reshard_progress.mjs";
 export const SHARDS_MAX = 64;
 
 /**
- * A low estimate of a shard's copy rate in bytes per second, for small or archived envelopes (docs/benchmarks.md,
+ * A low estimate of a shard's copy rate in bytes per second, for small or archived envelopes (tests/bench/README.md,
  * "Growth").
  */
 const SLOW_RATE = 0.25e6;
@@ -21,9 +21,9 @@ const SLOW_RATE = 0.25e6;
 const FAST_RATE = 5e6;
 
 const AFTER_SWITCH =
-  "It is too late to give up: the new shards serve already. The deployment finishes by itself, and no backup can begin before that.";
+  "It is too late to abort, because the new shards are already serving. The deployment will finish on its own, and backups are blocked until then.";
 const BEFORE_SWITCH =
-  "Run this command again to continue, or `abort-reshard` to give up. The deployment keeps a copy for an hour, and ends a pause by itself.";
+  "Run this command again to continue, or `abort-reshard` to abort. The deployment keeps the partial copy for an hour, and ends any pause on its own.";
 
 /** Runs the `reshard` command. */
 export async function reshard(/** @type {Context} */ { deployment, argument, acceptPause, confirm }) {
@@ -38,24 +38,26 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
   }
   if (unfinished === undefined) {
     if (shards === before.shards)
-      return { json: { shards, pausedMs: 0 }, text: `The deployment has ${shards} shard(s) already.` };
+      return { json: { shards, pausedMs: 0 }, text: `The deployment already has ${shards} shard(s).` };
     if (shards % before.shards !== 0)
-      throw new Failure(`the deployment has ${before.shards} shards, and can only go to a multiple of that`);
+      throw new Failure(`the deployment has ${before.shards} shards, and the new count must be a multiple of that`);
     // On Cloudflare the shards copy in parallel, whereas a self-hosted runtime runs all of them on one thread.
     const shortest = duration((1_000 * Math.max(...sizes)) / FAST_RATE);
     const longest = duration((1_000 * bytes) / SLOW_RATE);
     const estimate = shortest === longest ? shortest : `${shortest} to ${longest}`;
-    const pause = acceptPause ? "for as long as the last changes take" : "for a few seconds";
-    console.error(`Copying ${size(bytes)} will take about ${estimate}. Publishes pause only at its end, ${pause}.`);
+    const pause = acceptPause ? "for as long as it takes to copy the last changes" : "for a few seconds";
+    console.error(
+      `Copying ${size(bytes)} will take about ${estimate}. Publishes will only pause at the end, ${pause}.`,
+    );
     const { millionRows, dollars } = estimateReshardCost(bytes);
     console.error(
-      `Calculated from that size, it writes up to about ${millionRows} million rows, which cost $${dollars} at Cloudflare's list price.`,
+      `Based on that size, the reshard will write up to about ${millionRows} million rows, costing $${dollars} at Cloudflare's list price.`,
     );
     console.error(
-      "On Cloudflare, the new shards will stay near you, unless the deployment has CONCLAVE_LOCATION_HINT.",
+      "On Cloudflare, the new shards will be placed near you permanently, unless the deployment sets CONCLAVE_LOCATION_HINT.",
     );
     await confirm(
-      `This takes ${deployment.url} from ${before.shards} to ${shards} shards. Only a restore can undo that.`,
+      `This reshards ${deployment.url} from ${before.shards} to ${shards} shards, and can only be undone by restoring a backup.`,
       before.identifier,
     );
   } else {
@@ -71,9 +73,9 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
   const { pausedMs } = run;
   const pause = pausedMs === 0 ? "" : ` This command paused publishes for ${duration(pausedMs)}.`;
   const text = [
-    `The deployment has ${shards} shards now.${pause}`,
-    "Take a new backup once `status` has no warning. Restoring an older one also brings back its number of shards.",
-    `Set CONCLAVE_SHARDS to ${shards} when you next deploy. That saves each new Worker one call.`,
+    `The deployment now has ${shards} shards.${pause}`,
+    "Take a new backup once `status` shows no warnings. Restoring an older backup also restores its shard count.",
+    `Set CONCLAVE_SHARDS to ${shards} when you next deploy, which saves one call each time a Worker starts.`,
   ];
   return { json: { shards, pausedMs }, text: text.join("\n") };
 }
@@ -92,7 +94,7 @@ async function withInterrupt(work) {
   // behind.
   controller.signal.addEventListener("abort", () => {
     endProgress();
-    console.error("Stopping after the present step.");
+    console.error("Stopping after the current step.");
   });
   // Use `on` rather than `once`, because a single Ctrl-C can arrive twice: from the terminal and from npx.
   process.on("SIGINT", interrupt).on("SIGHUP", ignore);
@@ -126,7 +128,7 @@ async function repeat(deployment, request, run, signal) {
         throw new Failure(`${messageOf(error)}\n${run.stage === "pruning" ? AFTER_SWITCH : BEFORE_SWITCH}`);
       // No delay is needed here, because `call` already backs off between its own attempts.
       endProgress();
-      console.error(`Trying again, for up to an hour: ${error.message}`);
+      console.error(`Retrying for up to an hour: ${error.message}`);
     }
   }
 }
@@ -141,10 +143,10 @@ async function explainRefusal(/** @type {Context["deployment"]} */ deployment, /
   const stage = status && stageOf(status);
   if (stage === "none") return refusal;
   const left = {
-    copying: "Publishes are served. The deployment keeps the copy for an hour, or until `abort-reshard`.",
-    paused: "Publishes are paused. The deployment ends the pause by itself.",
+    copying: "Publishes are being served. The deployment keeps the copy for an hour, or until you run `abort-reshard`.",
+    paused: "Publishes are paused. The deployment will resume them on its own.",
     switched: AFTER_SWITCH,
-    "giving-up": "The deployment is still giving up, and finishes that by itself.",
+    "giving-up": "The deployment is still aborting the reshard, and will finish on its own.",
   };
   return new Failure(`${refusal.message}\n${stage === undefined ? BEFORE_SWITCH : left[stage]}`);
 }
@@ -154,10 +156,12 @@ async function giveUp(/** @type {Context["deployment"]} */ deployment) {
   try {
     const { aborted } = await deployment.call("abort-reshard");
     // There may be nothing to abort, because the deployment can finish by itself during an outage.
-    return aborted ? "Nothing was changed, and publishes are served." : "It has ended; `status` shows the shards.";
+    return aborted
+      ? "Nothing was changed, and publishes are being served."
+      : "It is no longer running; run `status` to see the current shards.";
   } catch (error) {
     if (error instanceof Refusal) throw error;
-    throw new Failure(`${messageOf(error)}\nThe reshard may not have ended. Run \`abort-reshard\` to give up.`);
+    throw new Failure(`${messageOf(error)}\nThe reshard may still be running. Run \`abort-reshard\` to abort it.`);
   }
 }
 
@@ -166,7 +170,7 @@ export async function abortReshard(/** @type {Context} */ { deployment }) {
   const { aborted } = await deployment.call("abort-reshard");
   return {
     json: { aborted },
-    text: aborted ? "Gave up the reshard. The deployment keeps its present shards." : "No reshard is running.",
+    text: aborted ? "Aborted the reshard. The deployment keeps its current shards." : "No reshard is running.",
   };
 }
 
@@ -174,21 +178,22 @@ export async function abortReshard(/** @type {Context} */ { deployment }) {
 export function growthWarnings(/** @type {Status} */ found) {
   const stage = stageOf(found);
   if (stage !== "none") {
-    const remedy = `run \`reshard ${firstShard(found)?.reshardTo}\` again, or the deployment gives it up after an hour`;
+    const remedy = `run \`reshard ${firstShard(found)?.reshardTo}\` again, or the deployment will abort it after an hour`;
     const warnings = {
-      copying: `a reshard is copying, so no backup can begin; if its command has ended, ${remedy}`,
-      paused: "a reshard has paused publishes; the deployment ends the pause by itself",
-      switched: "a reshard is cleaning up the old shards, so no backup can begin; the deployment finishes it by itself",
+      copying: `a reshard is copying data, which blocks backups; if the command is no longer running, ${remedy}`,
+      paused: "a reshard has paused publishes; the deployment will resume them on its own",
+      switched: "a reshard is cleaning up the old shards, which blocks backups; the deployment will finish on its own",
       "giving-up":
-        "giving up a reshard has not finished, so publishes may still be paused; the deployment keeps trying",
+        "a reshard is still being aborted, so publishes may still be paused; the deployment will keep retrying",
     };
     return [warnings[stage]];
   }
   const full = found.objects.filter(({ archive }) => archive?.needsMoreShards).map(({ name }) => name);
   const next = [4, 3, 2].map((factor) => factor * found.shards).find((count) => count <= SHARDS_MAX);
-  const remedy =
-    next === undefined ? "shorten retention" : `it is time to run \`reshard ${next}\`, or to shorten retention`;
-  return full.length > 0 ? [`callers' budgets are lowered on ${full.join(", ")}, for lack of room; ${remedy}`] : [];
+  const remedy = next === undefined ? "shorten retention" : `run \`reshard ${next}\` or shorten retention`;
+  return full.length > 0
+    ? [`callers' budgets have been reduced on ${full.join(", ")} because space is running low; ${remedy}`]
+    : [];
 }
 
 /** Returns the status of shard 0, which tracks the progress of a reshard. */

@@ -59,12 +59,12 @@ export class ReshardProgress {
         return this.#describeCopy(answer.bytes, atMs);
       case "catching-up":
         // A short pause starts and ends within the next call, so this line stays on screen throughout the pause.
-        if (answer.changes === 0) return "Copying the last changes, which ends with a pause";
+        if (answer.changes === 0) return "Copying the last changes; publishes will pause at the end";
         return `Catching up; about ${answer.changes.toLocaleString("en")} changed rows left`;
       case "paused":
         return `Publishes are paused; about ${answer.changes.toLocaleString("en")} changed rows left`;
       case "pruning":
-        return `The new shards serve. The old ones have deleted ${answer.deleted.toLocaleString("en")} copied envelopes`;
+        return `The new shards are serving; deleted ${answer.deleted.toLocaleString("en")} copied envelopes from the old ones`;
       case "done":
         return "Done";
     }

@@ -19,10 +19,10 @@ export async function restore(/** @type {Context} */ context) {
   const routerInstance = await restoreBackend(context, archive, manifest, before);
   const lines = [
     `Restored ${describe(manifest)}.`,
-    `The Router instance is now ${routerInstance}. Files that were uploaded since the backup are gone.`,
+    `The Router instance is now ${routerInstance}. Any files uploaded since the backup are gone.`,
     ...shardChange(before, manifest),
     NOT_IN_BACKUP,
-    "If you have suspended a name or erased a user since the backup, do that again.",
+    "If you suspended any names or erased any users after the backup was taken, do so again.",
   ];
   return resultOf({ ...summary(manifest), routerInstance }, lines, agentWarnings(await checkAgent(agent)));
 }
@@ -53,7 +53,7 @@ async function restoreBackend({ deployment, keepRegistry, confirm }, archive, ma
   /** @type {(error: unknown) => never} */
   const unfinished = (error) => {
     throw new Failure(
-      `${messageOf(error)}\nThe deployment may stay stopped until a restore finishes. Fix the cause and run this command again.`,
+      `${messageOf(error)}\nThe deployment may remain unavailable until a restore finishes. Fix the cause and run this command again.`,
     );
   };
   const { restore } = await deployment.call("restore-begin", { ...summary(manifest), keepRegistry }).catch((error) => {

@@ -11,12 +11,12 @@ import { progress, size, table } from "../shared/terminal.mjs";
 const TOPIC_KINDS = ["group messages", "welcomes", "identity updates", "key packages", "commit log"];
 
 /** Part of the error message that the Registry reports when its key is pinned but its storage is empty. */
-const LOST = "waits for a restore";
+const LOST = "waiting for a restore";
 
 const AGENT_STATES = {
   works: "works",
   fails: "fails",
-  "no-route": "none found; if your Worker has one, call `routeOperator` before any login",
+  "no-route": "none found; if your Worker has one, call `routeOperator` before your login check",
 };
 
 /** Runs the `status` command, which reports the health of the backend and the agent. */
@@ -28,8 +28,9 @@ export async function status(/** @type {Context} */ { deployment, agent, backend
     else if (error !== null) warnings.add(error.startsWith(name) ? error : `${name}: ${error}`);
     const used = bytes !== null && name.startsWith("shard-") ? bytes / found.shardCapacityBytes : undefined;
     const room = size(found.shardCapacityBytes);
-    if (used !== undefined && used >= 1) warnings.add(`${name} has used all of its ${room}, and refuses new envelopes`);
-    else if (used !== undefined && used >= 0.5) warnings.add(`${name} has used half or more of its ${room}`);
+    if (used !== undefined && used >= 1)
+      warnings.add(`${name} has used all of its ${room} and is rejecting new envelopes`);
+    else if (used !== undefined && used >= 0.5) warnings.add(`${name} has used at least half of its ${room}`);
     for (const advice of archive?.advice ?? []) warnings.add(`${name} ${advice}`);
     return [
       name,
@@ -41,7 +42,9 @@ export async function status(/** @type {Context} */ { deployment, agent, backend
   });
   for (const warning of growthWarnings(found)) warnings.add(warning);
   if ([...warnings].some((warning) => warning.includes(LOST)))
-    warnings.add("run `conclave operate restore PLACE`; only for a new deployment, leave CONCLAVE_REGISTRY_KEY empty");
+    warnings.add(
+      "run `conclave operate restore PLACE` or, only if this is a new deployment, leave CONCLAVE_REGISTRY_KEY empty",
+    );
   // Skip the agent check if the backend is down, because it would always fail.
   const health = found.serving && !backendOnly ? await checkAgent(agent) : undefined;
   for (const warning of health ? agentWarnings(health) : []) warnings.add(warning);
@@ -85,7 +88,7 @@ export async function topics(/** @type {Context} */ { deployment, limit }) {
       found = largest(new Map([...found, ...added].map((entry) => [entry.topic, entry])), limit);
       request.cursor = step.cursor;
       scanned += step.scanned;
-      progress(`Measured ${scanned.toLocaleString("en")} envelopes`);
+      progress(`Scanned ${scanned.toLocaleString("en")} envelopes`);
     } while (request.cursor !== null && !signal.aborted);
   });
   const rows = found.map(({ topic, kind, shard, envelopes, bytes }) => [topic, kind, shard, envelopes, size(bytes)]);
@@ -119,7 +122,7 @@ export async function callers(/** @type {Context} */ { deployment, limit }) {
 export async function deleteTopic(/** @type {Context} */ { deployment, allArguments: topics, confirm }) {
   const { objects } = await deployment.call("status");
   const subject = topics.length === 1 ? `the topic ${topics[0]}` : `${topics.length} topics`;
-  await confirm(`This deletes every envelope of ${subject} at ${deployment.url}.`, "delete");
+  await confirm(`This deletes every envelope in ${subject} at ${deployment.url}.`, "delete");
   let deleted = 0;
   const report = () => `Envelopes deleted: ${deleted.toLocaleString("en")}`;
   for (const topic of topics) {
@@ -131,7 +134,8 @@ export async function deleteTopic(/** @type {Context} */ { deployment, allArgume
       progress(report());
     } while (request.cursor !== null);
   }
-  const note = "\nA backup keeps their space in use until it ends. If it was abandoned, run `abort-backup`.";
+  const note =
+    "\nTheir space will not be freed until the running backup ends. If that backup was abandoned, run `abort-backup`.";
   return { json: { deleted }, text: report() + (objects.some(({ state }) => state === "backing-up") ? note : "") };
 }
 

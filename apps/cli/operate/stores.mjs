@@ -46,7 +46,7 @@ function bucket(/** @type {string} */ prefix) {
   const { R2_ENDPOINT: address, R2_ACCESS_KEY_ID: accessKeyId, R2_SECRET_ACCESS_KEY: secretAccessKey } = process.env;
   if (!address || !accessKeyId || !secretAccessKey) {
     throw new Failure(
-      "a bucket needs the environment variables R2_ENDPOINT, R2_ACCESS_KEY_ID and R2_SECRET_ACCESS_KEY",
+      "to use a bucket, set the environment variables R2_ENDPOINT, R2_ACCESS_KEY_ID and R2_SECRET_ACCESS_KEY",
     );
   }
   const { origin } = secureUrl(address, "R2_ENDPOINT");

@@ -8,12 +8,12 @@ import { UsageFailure } from "./failure.mjs";
  * starts with `user:` or `agent:`.
  */
 export function userIdOf(/** @type {string} */ text) {
-  if (text.startsWith("agent:")) throw new UsageFailure(`${text} is an agent, and this command takes a user`);
+  if (text.startsWith("agent:")) throw new UsageFailure(`${text} is an agent, but this command expects a user`);
   return text.replace(/^user:/, "");
 }
 
 /** Returns the agent name in `text`: both `agent:assistant` and `assistant` yield `assistant`. */
 export function agentNameOf(/** @type {string} */ text) {
-  if (text.startsWith("user:")) throw new UsageFailure(`${text} is a user, and this command takes an agent's name`);
+  if (text.startsWith("user:")) throw new UsageFailure(`${text} is a user, but this command expects an agent's name`);
   return text.replace(/^agent:/, "");
 }

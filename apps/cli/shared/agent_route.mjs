@@ -97,15 +97,15 @@ export class AgentRoute {
     if (status === 200 && IS_RESULT[name](answer)) return answer;
     const { code, message, retryable } = answer;
     if (typeof code !== "string" || typeof retryable !== "boolean") {
-      const text = `the answer of ${this.origin} (HTTP ${status}) is not from \`routeOperator\`; check the address, and that your Worker calls it`;
+      const text = `the response from ${this.origin} (HTTP ${status}) did not come from \`routeOperator\`; check the address, and that your Worker calls \`routeOperator\``;
       if (UNKNOWN_PATH_STATUSES.includes(status)) throw new MissingRoute(text);
       const failure = httpFailure(status, text);
       throw failure instanceof TemporaryFailure ? failure : new ForeignAnswer(text);
     }
     const text =
       status === 401
-        ? `${this.origin} ${REJECTS_TOKEN}, and check the \`authenticateOperator\` of \`routeOperator\``
-        : `${this.origin} answered ${quoted(`${code}: ${message}`)}`;
+        ? `${this.origin} ${REJECTS_TOKEN}, and check the \`authenticateOperator\` option of \`routeOperator\``
+        : `${this.origin} returned ${quoted(`${code}: ${message}`)}`;
     throw retryable || status === 429 ? new TemporaryFailure(text) : new AgentRefusal(text, code);
   }
 }

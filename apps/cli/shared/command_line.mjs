@@ -29,7 +29,7 @@ export function defineCommand({ about, argument, more, options, details }, run) 
       const { values, positionals } = parse(words, options);
       const counts = !argument ? [0] : argument.startsWith("[") ? [0, 1] : [1];
       if (!counts.includes(more ? Math.min(positionals.length, 1) : positionals.length))
-        throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no argument"}`);
+        throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no arguments"}`);
       return (await run(values, positionals[0], positionals.slice(1))) ?? EXIT.done;
     });
 }

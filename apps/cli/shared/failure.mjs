@@ -73,6 +73,6 @@ export function httpFailure(/** @type {number} */ status, /** @type {string} */ 
  */
 export function secureUrl(/** @type {string} */ text, /** @type {string} */ source) {
   const problem = URL.canParse(text) ? cleartextProblem(new URL(text)) : "must start with https://";
-  if (problem !== undefined) throw new UsageFailure(`${source} ${problem}; it is "${printableAddress(text)}"`);
+  if (problem !== undefined) throw new UsageFailure(`${source} ${problem}; got "${printableAddress(text)}"`);
   return new URL(text);
 }

@@ -32,7 +32,9 @@ export const APP = "app";
 export function built(/** @type {string} */ name) {
   const file = path.join(PACKAGE, "dist", name);
   if (fs.existsSync(file)) return file;
-  throw new Failure("this copy of the command is not built; run `cargo xtask release` and follow docs/quick-start.md");
+  throw new Failure(
+    "this copy of the command has not been built; run `cargo xtask release` and follow docs/quick-start.md",
+  );
 }
 
 /** Copies the built site into the folder `site` for a bundle, together with the user's app if there is one. */

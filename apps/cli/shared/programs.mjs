@@ -17,7 +17,7 @@ export function findWorkerd() {
   try {
     return require("workerd").default;
   } catch (error) {
-    throw new Failure(`the runtime, workerd, is not installed for this machine:\n${messageOf(error)}`);
+    throw new Failure(`the workerd runtime is not installed for this platform:\n${messageOf(error)}`);
   }
 }
 

@@ -17,13 +17,13 @@ export function findWrangler(folder = ".") {
     file = require.resolve("wrangler/package.json");
   } catch {
     // Expected: the package is not installed.
-    throw new Failure("this project does not have Cloudflare's tool; run `npm install --save-dev wrangler`");
+    throw new Failure("wrangler is not installed in this project; run `npm install --save-dev wrangler`");
   }
   const { bin, engines } = readJson(file);
   const oldest = engines.node.replace(">=", "");
   if (process.versions.node.localeCompare(oldest, "en", { numeric: true }) < 0) {
     throw new Failure(
-      `Cloudflare's tool needs Node ${oldest} or later, and this is ${process.versions.node}; get one from https://nodejs.org`,
+      `wrangler needs Node ${oldest} or later, but you are running ${process.versions.node}; install a newer version from https://nodejs.org`,
     );
   }
   return { script: path.join(path.dirname(file), bin.wrangler), load: () => require("wrangler") };

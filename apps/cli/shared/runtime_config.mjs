@@ -75,7 +75,7 @@ export function copyWorker(/** @type {string} */ main, /** @type {string} */ fol
   const names = [entry, ...others.sort()];
   fs.mkdirSync(folder, { recursive: true });
   for (const name of names) fs.copyFileSync(path.join(source, name), path.join(folder, name));
-  if (buildOf(main) !== build) throw new Failure(`a build replaced ${source} while it was copied`);
+  if (buildOf(main) !== build) throw new Failure(`a build replaced ${source} while it was being copied`);
   return names;
 }
 

@@ -20,7 +20,7 @@ const OPERATOR_TOKEN = "CONCLAVE_OPERATOR_TOKEN";
  * The error message for a rejected operator token, which may have been read from a file. Prefix it with the server's
  * address.
  */
-export const REJECTS_TOKEN = `rejects the token; set the environment variable ${OPERATOR_TOKEN} to the deployment's secret of that name`;
+export const REJECTS_TOKEN = `rejected the token; set the environment variable ${OPERATOR_TOKEN} to the deployment's secret of that name`;
 
 /** Generates a random 256-bit secret. */
 export const newSecret = () => randomBytes(32).toString("base64url");

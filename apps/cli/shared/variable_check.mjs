@@ -24,7 +24,7 @@ const COMPLAINT = /nothing is served until this variable is fixed: ((CONCLAVE_.*
 export async function checkVariables(/** @type {Record<string, unknown>} */ variables, mayHaveSecretKeys = true) {
   const log = await logOfFirstRequest({ ...(mayHaveSecretKeys && standIns(variables)), ...variables }).catch(
     (error) => {
-      console.error(`warning: the variables are not checked: ${messageOf(error)}`);
+      console.error(`warning: could not check the variables: ${messageOf(error)}`);
       return "";
     },
   );
@@ -61,7 +61,7 @@ async function logOfFirstRequest(/** @type {Record<string, unknown>} */ variable
       // blockchain.
       return exchange(new Request(`http://${HOST}:${JSON.parse(line).port}/metrics`));
     }
-    throw new Error("the runtime, workerd, did not start");
+    throw new Error("the workerd runtime did not start");
   };
   const [log] = await Promise.all([
     text(errors),

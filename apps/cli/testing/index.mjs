@@ -27,7 +27,7 @@ export async function startApp({ config: given, prefix = "/conclave", vars, ...o
   // assets.
   /** @type {{ rawConfig: Config, configPath?: string }} */
   const { rawConfig, configPath } = Reflect.get(wrangler, "experimental_readRawConfig")({ config: file });
-  if (configPath === undefined) throw new Error("startApp finds no wrangler.jsonc; pass its path as `config`");
+  if (configPath === undefined) throw new Error("startApp could not find wrangler.jsonc; pass its path as `config`");
   const root = path.resolve(path.dirname(configPath));
   const { build, env, assets, ...config } = rawConfig;
   const isBuilt = assets?.directory !== undefined && fs.existsSync(path.resolve(root, assets.directory));
@@ -64,7 +64,7 @@ async function start(wrangler, root, config, { prefix = "", vars }) {
     const { origin } = (await harness.listen()).url;
     const url = origin + prefix.replace(/\/$/, "");
     const reason = await whyNotServing(url, AbortSignal.timeout(ANSWER_MS));
-    if (reason !== undefined) throw new Error(`the backend at ${url} does not serve: ${reason}`);
+    if (reason !== undefined) throw new Error(`the backend at ${url} is not serving: ${reason}`);
     return {
       origin,
       url,

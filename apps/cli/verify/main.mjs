@@ -9,19 +9,19 @@ import { Failure, UsageFailure } from "../shared/failure.mjs";
 
 export const main = defineCommand(
   {
-    about: "Checks an exported history. It needs no network.",
+    about: "Checks an exported conversation. Works offline.",
     argument: "FILE",
     more: "[ATTACHED_FILE...]",
     options: {
       key: {
         type: "string",
         usage: "--key KEY",
-        help: "The server's fingerprint, or a file with its key. Get it from a source you trust",
+        help: "The server's fingerprint, or a file containing its key. Get it from a source you trust",
       },
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },
     details:
-      "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed its end, 5 if the report warns,\n4 if no --key was given, and 1 if a file is not valid or is the wrong one.\nA note on a message does not change the exit status, so read the messages that matter to you.",
+      "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed where it ends, 5 if the report\nhas warnings, 4 if no --key was given, and 1 if the export is invalid or an attached file does not match.\nNotes on messages do not affect the exit status, so read the messages that matter to you.",
   },
   async (options, file, attached) => {
     // Never treat a fingerprint as a file name, because a forger could send a file with that name that contains a
@@ -41,12 +41,12 @@ function asUsage(error) {
 
 /** Opens a file as a blob with a `name` property, which the report uses as its label. */
 async function openFile(/** @type {string} */ file) {
-  if (!fs.existsSync(file) || !fs.statSync(file).isFile()) throw new Failure(`there is no file ${file}`);
+  if (!fs.existsSync(file) || !fs.statSync(file).isFile()) throw new Failure(`file not found: ${file}`);
   return Object.assign(await fs.openAsBlob(file), { name: path.basename(file) });
 }
 
 function readKey(/** @type {string} */ file) {
   if (!fs.existsSync(file))
-    throw new UsageFailure("--key is neither a fingerprint of 32 characters, nor a key, nor a file");
+    throw new UsageFailure("--key must be a 32-character fingerprint, a key, or the path of an existing file");
   return fs.readFileSync(file, "utf8");
 }

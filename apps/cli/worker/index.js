@@ -42,7 +42,7 @@ export async function routeConclave(request, env, ctx, options = {}) {
 /** @param {boolean} isSuspended @returns {(user: string, env: object, ctx: ExecutionContext) => Promise<void>} */
 const suspension = (isSuspended) => async (address, env, ctx) => {
   const user = /^user:(.+)$/s.exec(address)?.[1];
-  if (user === undefined) throw new TypeError('a user\'s address is "user:" and the id that the login gives');
+  if (user === undefined) throw new TypeError('a user\'s address must be "user:" followed by the id from your login');
   await objects.setSuspended(withOwnAgents(env), ctx, exact({ user }).user, isSuspended);
 };
 

@@ -22,9 +22,9 @@ export class Mount {
     const [unknown] = Object.keys(others);
     if (unknown !== undefined) throw new TypeError(`routeConclave has no option \`${unknown}\``);
     if (typeof prefix !== "string" || !PREFIX.test(prefix))
-      throw new TypeError('the `prefix` of routeConclave must be a path such as "/conclave", or ""');
+      throw new TypeError('the `prefix` option of routeConclave must be a path such as "/conclave", or ""');
     if (authenticate !== undefined && typeof authenticate !== "function")
-      throw new TypeError("the `authenticate` of routeConclave must be a function");
+      throw new TypeError("the `authenticate` option of routeConclave must be a function");
     this.#prefix = prefix.replace(/\/$/, "");
     this.#authenticate = authenticate;
   }
@@ -68,6 +68,6 @@ export class Mount {
 export function exact(login) {
   const { user } = Object(login);
   if (typeof user === "string" && /\p{Surrogate}/u.test(user))
-    throw new TypeError("the user id is not well-formed Unicode: it has a lone surrogate");
+    throw new TypeError("the user id is not well-formed Unicode: it contains a lone surrogate");
   return login;
 }

@@ -83,7 +83,7 @@ impl Calls {
         let kind = Kind::of(&request);
         let log = CallLog::new(request.uri().path());
         Ok(match (kind, self.admit(peer, request.headers())) {
-            (Kind::Refused(status), _) => reply::plain(status, "not carried here"),
+            (Kind::Refused(status), _) => reply::plain(status, "unsupported request"),
             (Kind::Preflight, Err(_)) => reply::preflight(request.headers()),
             (_, Err(status)) => reply::failure(kind, &status, StatusCode::SERVICE_UNAVAILABLE, log, None),
             (Kind::Upgrade, Ok(admitted)) => tunnel::open(&self, request, admitted, log).await,
@@ -100,7 +100,7 @@ impl Calls {
         let call = self
             .call_slots
             .take(Some(address.into()))
-            .ok_or_else(|| Status::unavailable("too many calls at once"))?;
+            .ok_or_else(|| Status::unavailable("too many concurrent calls"))?;
         Ok(AdmittedCall {
             address,
             _call: call,
@@ -238,7 +238,7 @@ pub(crate) fn no_answer(kind: Kind, error: &legacy::Error, log: CallLog) -> Resp
     let status = Status::unavailable(if error.is_connect() {
         "the backend cannot be reached"
     } else {
-        "the backend went away before it answered: the outcome of the call is unknown"
+        "the backend disconnected before responding: the outcome of the call is unknown"
     });
     reply::failure(kind, &status, StatusCode::BAD_GATEWAY, log, Some(error))
 }

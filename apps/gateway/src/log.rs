@@ -38,7 +38,7 @@ impl LineLimiter {
         }
         self.lines += 1;
         if self.lines == CALLS_PER_SECOND_MAX + 1 {
-            error("too many calls fail; the others in this second are not logged");
+            error("too many failed calls; further failures in this second are not logged");
         }
         self.lines <= CALLS_PER_SECOND_MAX
     }

@@ -101,7 +101,7 @@ fn bounded<const MOST: usize>(text: &str) -> Result<usize, String> {
     text.parse()
         .ok()
         .filter(|number| (1..=MOST).contains(number))
-        .ok_or_else(|| format!("it is not a number from 1 to {MOST}"))
+        .ok_or_else(|| format!("expected a number from 1 to {MOST}"))
 }
 
 fn main() -> ExitCode {
@@ -180,7 +180,7 @@ async fn serve_tls(
     _: Settings,
     _: Drain,
 ) -> Result<(), String> {
-    Err("it was built without TLS".to_owned())
+    Err("this build does not support TLS".to_owned())
 }
 
 /// Starts a graceful shutdown on SIGTERM or SIGINT.
@@ -207,10 +207,10 @@ fn reload_with_signals(certificate: conclave_gateway::Certificate) -> Result<(),
     tokio::spawn(async move {
         while hangup.recv().await.is_some() {
             match certificate.reload() {
-                Ok(()) => conclave_gateway::log::info("the certificate was read again"),
-                Err(error) => {
-                    conclave_gateway::log::error(format_args!("the old certificate stays in use: {error}"))
-                }
+                Ok(()) => conclave_gateway::log::info("reloaded the certificate"),
+                Err(error) => conclave_gateway::log::error(format_args!(
+                    "reload failed, keeping the old certificate: {error}"
+                )),
             }
         }
     });

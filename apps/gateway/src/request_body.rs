@@ -41,7 +41,7 @@ pub(crate) struct RequestBody {
 enum Cut {
     #[error("the request was refused")]
     Refused,
-    #[error("the call is over")]
+    #[error("the call has ended")]
     CallOver,
 }
 
@@ -121,7 +121,7 @@ impl Drop for RequestBody {
 
 /// Returns the status for a call whose client cancelled it or disconnected.
 pub(crate) fn client_left() -> Status {
-    Status::cancelled("the client left")
+    Status::cancelled("the client cancelled or disconnected")
 }
 
 /// Reads and discards the rest of a body in the background, for at most `REST_WITHIN`.

@@ -91,7 +91,7 @@ enum Frames {
 
 /// The error that aborts a response body at a point where no status can be sent.
 #[derive(Debug, thiserror::Error)]
-#[error("the answer broke off: {0}")]
+#[error("the response was interrupted: {0}")]
 struct BrokenOff(String);
 
 impl ResponseBody {
@@ -184,7 +184,7 @@ impl ResponseBody {
             Ok(Piece::Trailers(mut trailers)) => {
                 if trailers.get(GRPC_STATUS).is_none() {
                     trailers = Trailers::from_status(&Status::unavailable(
-                        "the backend gave no status: the outcome of the call is unknown",
+                        "the backend sent no status: the outcome of the call is unknown",
                     ));
                 }
                 // Read the rest, which has usually arrived, so that the connection can be reused.
@@ -339,7 +339,7 @@ fn next_phase(drain: &DrainWatch, phase: Phase) -> (Phase, BoxFuture) {
 
 /// Returns the status for a timeout that the backend did not report.
 pub(crate) fn deadline_exceeded() -> Status {
-    Status::deadline_exceeded("the deadline passed")
+    Status::deadline_exceeded("deadline exceeded")
 }
 
 /// Returns the status for a call ended by a shutdown.
@@ -349,5 +349,5 @@ pub(crate) fn shutting_down() -> Status {
 
 /// Returns the status for a call that lost its backend connection.
 fn went_away() -> Status {
-    Status::unavailable("the backend went away: the outcome of the call is unknown")
+    Status::unavailable("the backend disconnected: the outcome of the call is unknown")
 }

@@ -99,21 +99,21 @@ async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings,
                 });
             }
             Err(error) => {
-                log::error(format_args!("a connection cannot be accepted: {error}"));
+                log::error(format_args!("failed to accept a connection: {error}"));
                 sleep(EXHAUSTED_FOR).await;
             }
         }
     }
     drop(listener);
     let at_work = connections.len();
-    log::info(format_args!("ending; {at_work} connections are open"));
+    log::info(format_args!("shutting down with {at_work} open connections"));
     if timeout(drain_within, wait_for_all(&mut connections))
         .await
         .is_err()
     {
         drain.advance(Phase::Over);
         let _ = timeout(FLUSH_WITHIN, wait_for_all(&mut connections)).await;
-        log::info(format_args!("{} connections were cut off", connections.len()));
+        log::info(format_args!("forcibly closed {} connections", connections.len()));
     }
 }
 

@@ -40,7 +40,7 @@ struct Files {
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// A file is unreadable or lacks the expected PEM data.
-    #[error("{what} cannot be read from {}: {reason}", .file.display())]
+    #[error("cannot read {what} from {}: {reason}", .file.display())]
     File {
         /// Which input failed: the certificate chain or the key.
         what: &'static str,

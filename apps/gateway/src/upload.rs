@@ -101,12 +101,12 @@ pub(crate) async fn read(
             }
         };
         if upload.bytes.len() + data.len() > max_bytes {
-            let status = Status::out_of_range(format!("the request has more than {max_message_bytes} bytes"));
+            let status = Status::out_of_range(format!("the request exceeds {max_message_bytes} bytes"));
             return Err((status, StatusCode::PAYLOAD_TOO_LARGE));
         }
         if !upload.push(&data) {
             return Err((
-                Status::unavailable("too many large requests at once"),
+                Status::unavailable("too many concurrent large requests"),
                 StatusCode::SERVICE_UNAVAILABLE,
             ));
         }

@@ -88,7 +88,7 @@ async fn connect(uri: Uri) -> io::Result<BackendStream> {
 }
 
 fn too_slow(limit: Duration) -> String {
-    format!("no connection within {} s", limit.as_secs())
+    format!("connection timed out after {} s", limit.as_secs())
 }
 
 /// One connection to the backend.

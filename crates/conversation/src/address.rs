@@ -30,7 +30,7 @@ pub enum AddressRefusal {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     /// The address starts with neither `agent:` nor `group:`.
-    #[error("an address starts with \"agent:\" or \"group:\"")]
+    #[error("an address must start with \"agent:\" or \"group:\"")]
     Scheme,
     /// The address contains an invalid agent name.
     #[error("name {index} of the address: {source}")]
@@ -41,13 +41,13 @@ pub enum AddressError {
         source: AgentNameError,
     },
     /// The address is the local agent's own `agent:` address.
-    #[error("the address names the local agent itself")]
+    #[error("the address is this agent's own")]
     OwnAddress,
     /// A group address lists the same agent twice.
-    #[error("the group names {0} twice")]
+    #[error("the group lists {0} twice")]
     RepeatedName(AgentName),
     /// A group has fewer than 2 or more than 32 members, counting the local agent.
-    #[error("the group has {0} members, expected {MEMBERS_MIN} to {MEMBERS_MAX} with the local agent")]
+    #[error("the group has {0} members including this agent, expected {MEMBERS_MIN} to {MEMBERS_MAX}")]
     Size(usize),
     /// No agent card was found for this name.
     #[error("no agent is registered as {0}")]

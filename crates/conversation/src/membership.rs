@@ -44,10 +44,10 @@ pub enum MembershipError {
     #[error("two members are named {0}")]
     RepeatedName(AgentName),
     /// The declared conversation id does not match the agent cards.
-    #[error("the conversation id is not that of the members")]
+    #[error("the conversation id does not match the members")]
     ForeignConversation,
     /// The declared wire version differs from that of the first agent card.
-    #[error("the version is not that of the first member's card")]
+    #[error("the version does not match the first member's card")]
     ForeignVersion,
 }
 

@@ -22,14 +22,14 @@ pub enum OuterMessageError {
     #[error("the sender is not a member")]
     NotAMember,
     /// The recipients are not exactly the members.
-    #[error("the recipients are not the complete membership")]
+    #[error("the recipients do not match the members")]
     ForeignRecipients,
     /// The signature is invalid, or the version is not live.
     #[error("the outer signature does not verify")]
     WrongSignature,
     /// The body cannot be decrypted, because it was not sealed to this agent with this sender and
     /// `MessageId`.
-    #[error("the body does not open")]
+    #[error("failed to decrypt the body")]
     Sealed,
     /// The decrypted body is not a valid protocol plaintext.
     #[error(transparent)]
@@ -43,10 +43,10 @@ pub enum OuterMessageError {
     Summary(#[from] CompactError),
     /// The hint that accompanies the message does not match its content. Any member could have attached the
     /// wrong hint, not only the sender.
-    #[error("the hint is false")]
+    #[error("the hint does not match the content")]
     FalseHint,
     /// Sealing or signing failed because the plaintext is too long or a key does not match its agent card.
-    #[error("the message could not be sealed and signed")]
+    #[error("failed to encrypt and sign the message")]
     NotSigned,
 }
 

@@ -20,12 +20,12 @@ pub const API_KEY_NAME_BYTES_MAX: usize = 64;
 pub enum ApiKeyError {
     /// The key's name is empty, too long, or contains characters that are not safe to log.
     #[error(
-        "the name of an API key begins with a letter or digit and has at most {API_KEY_NAME_BYTES_MAX} letters, digits \
-         and . _ -"
+        "an API key name must start with a letter or digit and consist of at most {API_KEY_NAME_BYTES_MAX} \
+         letters, digits, dots, underscores or hyphens"
     )]
     Name,
     /// The key's value is too short or too long.
-    #[error("an API key has {API_KEY_BYTES_MIN} to {API_KEY_BYTES_MAX} bytes, not {length}")]
+    #[error("an API key must be {API_KEY_BYTES_MIN} to {API_KEY_BYTES_MAX} bytes long, not {length}")]
     Length {
         /// The length of the value in bytes.
         length: usize,
@@ -41,7 +41,7 @@ pub enum ApiKeyError {
     Repeated,
     /// The number of keys would exceed `API_KEY_COUNT_MAX`. It is limited because each request is compared
     /// with every key.
-    #[error("there are more than {API_KEY_COUNT_MAX} API keys")]
+    #[error("at most {API_KEY_COUNT_MAX} API keys can be configured")]
     TooMany,
 }
 

@@ -62,7 +62,7 @@ impl Expectations {
         let issuer = text(claims, "iss");
         let scopes = scopes(claims);
 
-        #[allow(clippy::cast_precision_loss, reason = "a time, below 2^53")]
+        #[allow(clippy::cast_precision_loss, reason = "Unix times in seconds are below 2^53")]
         let now = now_seconds as f64;
         let leeway = f64::from(self.leeway_seconds);
         let [expiry, not_before] = &times;

@@ -151,13 +151,15 @@ impl Credentials {
         if self.expectations.audiences.is_empty() {
             return Err(error(
                 AUDIENCES,
-                "is needed when a claim names the caller: otherwise a token for any other site would count here",
+                "is required when a claim identifies the caller; otherwise tokens issued for other sites \
+                 would be accepted",
             ));
         }
         if self.expectations.issuers.len() != 1 {
             return Err(error(
                 ISSUERS,
-                "must be exactly one issuer when a claim names the caller: two issuers can give out the same id",
+                "must be exactly one issuer when a claim identifies the caller, because two issuers could \
+                 assign the same id",
             ));
         }
         self.expectations.identity_claim = Some(claim.to_owned());
@@ -196,11 +198,11 @@ impl Credentials {
         match enabled.map(|(_, value)| value.as_ref()) {
             Some("true") => {}
             Some("false") => return Ok(None),
-            Some(_) => return Err(error(ENABLED, "is neither true nor false")),
+            Some(_) => return Err(error(ENABLED, "must be true or false")),
             None => {
                 return Err(error(
                     ENABLED,
-                    "is missing beside other variables about credentials",
+                    "is required when any other CONCLAVE_AUTH_ variable is set",
                 ));
             }
         }
@@ -229,9 +231,7 @@ impl Parts {
         let refuse = |reason: &dyn fmt::Display| error(key, reason);
         match key {
             ENABLED => {}
-            AGENTS => {
-                self.accepts_agents = value.parse().map_err(|_| refuse(&"is neither true nor false"))?
-            }
+            AGENTS => self.accepts_agents = value.parse().map_err(|_| refuse(&"must be true or false"))?,
             JWKS_URL => self.url = Some(JwksUrl::parse(value).map_err(|reason| refuse(&reason))?),
             KEYS => self.inline = Some(inline_key::parse(value).map_err(|reason| refuse(&reason))?),
             AUDIENCES => self.expectations.audiences = parse_list(key, value)?,
@@ -241,7 +241,9 @@ impl Parts {
                 // Spaces separate the scopes of a token, so a scope cannot contain one (RFC 6749 section
                 // 3.3).
                 if scopes.iter().any(|scope| scope.contains(' ')) {
-                    return Err(refuse(&"has a space within a scope: they are joined by commas"));
+                    return Err(refuse(
+                        &"a scope must not contain spaces; separate scopes with commas",
+                    ));
                 }
                 self.expectations.required_scopes = scopes;
             }
@@ -252,7 +254,7 @@ impl Parts {
             STALE_SECONDS_MAX => self.stale_seconds_max = Some(parse_number(key, value, u32::MAX)?),
             _ => match key.strip_prefix(API_KEY_PREFIX) {
                 Some(name) => self.api_keys.add(name, value).map_err(|reason| refuse(&reason))?,
-                None => return Err(error(key, "is not a variable of this service")),
+                None => return Err(error(key, "is not a recognised variable")),
             },
         }
         Ok(())
@@ -271,7 +273,7 @@ impl Parts {
             (Some(_), Some(_)) => {
                 return Err(error(
                     KEYS,
-                    "is set beside the URL of a key set: one of them is enough",
+                    "cannot be combined with CONCLAVE_AUTH_JWKS_URL; set only one of them",
                 ));
             }
             (Some(url), None) => SigningKeys::Fetched { url, timing },
@@ -279,7 +281,8 @@ impl Parts {
             (None, None) if self.api_keys.is_empty() && !self.accepts_agents => {
                 return Err(error(
                     ENABLED,
-                    "is true without any API key, key set or key: nobody could be admitted",
+                    "is true, but no API key, key set URL or signing key is configured, so every caller \
+                     would be rejected",
                 ));
             }
             (None, None) => SigningKeys::None,
@@ -298,7 +301,7 @@ fn parse_number(key: &str, value: &str, max: u32) -> Result<u32, ConfigurationEr
     let number = is_number.then(|| value.parse().ok()).flatten();
     number
         .filter(|number| *number <= max)
-        .ok_or_else(|| error(key, format_args!("{value:?} is not a number up to {max}")))
+        .ok_or_else(|| error(key, format_args!("{value:?} is not a number from 0 to {max}")))
 }
 
 /// Parses a non-empty, comma-separated list.
@@ -309,7 +312,8 @@ fn parse_list(key: &str, value: &str) -> Result<Vec<String>, ConfigurationError>
         return Err(error(
             key,
             format_args!(
-                "is not 1 to {LIST_ENTRIES_MAX} entries of 1 to {LIST_ENTRY_BYTES_MAX} bytes, joined by commas"
+                "must be a comma-separated list of 1 to {LIST_ENTRIES_MAX} entries, each 1 to \
+                 {LIST_ENTRY_BYTES_MAX} bytes long"
             ),
         ));
     }

@@ -21,22 +21,22 @@ const PEM_END: &str = "-----END PUBLIC KEY-----";
 pub enum InlineKeyError {
     /// The value is not a JSON list of 1 to 64 objects that each have exactly the string fields `kid`, `alg`
     /// and `public_key`.
-    #[error("is not a JSON list of 1 to {KEY_COUNT_MAX} objects with kid, alg and public_key")]
+    #[error("must be a JSON array of 1 to {KEY_COUNT_MAX} objects with kid, alg and public_key")]
     Shape,
     /// A `kid` is empty, too long or a duplicate.
-    #[error("key {index}: its kid is empty, longer than {KID_BYTES_MAX} bytes or that of another key")]
+    #[error("key {index}: its kid must be unique and 1 to {KID_BYTES_MAX} bytes long")]
     Kid {
         /// The zero-based index of the invalid key in the list.
         index: usize,
     },
     /// A key's `alg` is not an accepted algorithm.
-    #[error("key {index}: its alg is none of RS256, RS384, RS512, ES256, ES384, EdDSA")]
+    #[error("key {index}: its alg must be one of RS256, RS384, RS512, ES256, ES384, EdDSA")]
     Algorithm {
         /// The zero-based index of the invalid key in the list.
         index: usize,
     },
     /// A `public_key` is not a valid key for its algorithm.
-    #[error("key {index}: its public_key is no PEM public key of its algorithm")]
+    #[error("key {index}: its public_key is not a valid PEM public key for its algorithm")]
     PublicKey {
         /// The zero-based index of the invalid key in the list.
         index: usize,

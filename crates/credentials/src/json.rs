@@ -73,7 +73,7 @@ impl<'de> Visitor<'de> for AnyValue {
 
     #[allow(
         clippy::cast_precision_loss,
-        reason = "as every JSON reader that has only doubles"
+        reason = "matches JSON parsers that read every number as a double"
     )]
     fn visit_i64<E>(self, number: i64) -> Result<Json, E> {
         Ok(Json::Number(number as f64))
@@ -81,7 +81,7 @@ impl<'de> Visitor<'de> for AnyValue {
 
     #[allow(
         clippy::cast_precision_loss,
-        reason = "as every JSON reader that has only doubles"
+        reason = "matches JSON parsers that read every number as a double"
     )]
     fn visit_u64<E>(self, number: u64) -> Result<Json, E> {
         Ok(Json::Number(number as f64))
@@ -107,7 +107,7 @@ impl<'de> Visitor<'de> for AnyValue {
         let mut object = Object::new();
         while let Some((name, value)) = access.next_entry()? {
             if object.insert(name, value).is_some() {
-                return Err(A::Error::custom("a member is repeated"));
+                return Err(A::Error::custom("duplicate object member"));
             }
         }
         Ok(Json::Object(object))

@@ -50,13 +50,13 @@ pub struct KeySet(Vec<SigningKey>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unusable {
     /// The entry's `alg` is not accepted, or it has no `alg` and its key type is not accepted.
-    #[error("is for none of RS256, RS384, RS512, ES256, ES384 and EdDSA")]
+    #[error("does not use a supported algorithm (RS256, RS384, RS512, ES256, ES384 or EdDSA)")]
     Algorithm,
     /// The entry's `kid` is not a string or is too long.
-    #[error("has a kid that is no text of at most {KID_BYTES_MAX} bytes")]
+    #[error("has a kid that is not a string of at most {KID_BYTES_MAX} bytes")]
     Kid,
     /// The entry's public key is malformed or too weak.
-    #[error("is no valid key for its algorithm, or an RSA key of under {RSA_MODULUS_BITS_MIN} bits")]
+    #[error("is invalid for its algorithm, or is an RSA key shorter than {RSA_MODULUS_BITS_MIN} bits")]
     Material,
 }
 
@@ -67,10 +67,10 @@ pub enum KeySetError {
     #[error("the key set is longer than {KEY_SET_BYTES_MAX} bytes")]
     TooLong,
     /// The key set is not a JSON object with a `keys` list.
-    #[error("the key set is no JSON object with a list of keys")]
+    #[error("the key set is not a JSON object with a `keys` array")]
     Malformed,
     /// The key set contains no usable key.
-    #[error("the key set holds no usable key")]
+    #[error("the key set contains no usable key")]
     NoUsableKey,
 }
 

@@ -57,10 +57,10 @@ impl Default for Timing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TimingError {
     /// The refresh interval is zero.
-    #[error("a key set is refreshed every second at most")]
+    #[error("must be at least 1 second")]
     Refresh,
     /// The stale limit is shorter than the refresh interval plus its jitter and the timeout for one fetch.
-    #[error("a key set that is refreshed every {refresh_seconds} s may not be stale before {at_least} s")]
+    #[error("must be at least {at_least} s when the key set is refreshed every {refresh_seconds} s")]
     Stale {
         /// The configured refresh interval, in seconds.
         refresh_seconds: u32,
@@ -109,7 +109,7 @@ impl Timing {
 
 /// Exclusive permission to fetch the key set once. The holder must perform the fetch and report its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[must_use = "a fetch that nobody makes holds everybody up until the lease ends"]
+#[must_use = "an unused lease blocks all other fetches until it expires"]
 pub struct Lease(u64);
 
 /// A marker for the arrival of a request, used to tell which key set fetches started after it.

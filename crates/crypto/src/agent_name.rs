@@ -29,7 +29,7 @@ impl AgentName {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AgentNameError {
     /// The name is too short or too long.
-    #[error("a name has {AGENT_NAME_LENGTH_MIN} to {AGENT_NAME_LENGTH_MAX} characters, not {characters}")]
+    #[error("a name must be {AGENT_NAME_LENGTH_MIN} to {AGENT_NAME_LENGTH_MAX} characters, not {characters}")]
     Length {
         /// The name's actual length, in characters.
         characters: usize,
@@ -41,7 +41,7 @@ pub enum AgentNameError {
         offset: usize,
     },
     /// The name starts or ends with a hyphen, or has two hyphens in a row.
-    #[error("the hyphen at {offset} does not stand between two letters or digits")]
+    #[error("the hyphen at {offset} must be between two letters or digits")]
     Hyphen {
         /// The byte offset of the misplaced hyphen.
         offset: usize,
@@ -88,7 +88,7 @@ mod tests {
     fn a_wrong_length_is_reported_in_characters() {
         for text in ["a", "\u{e9}"] {
             let error = text.parse::<AgentName>().unwrap_err();
-            assert_eq!(error.to_string(), "a name has 3 to 32 characters, not 1");
+            assert_eq!(error.to_string(), "a name must be 3 to 32 characters, not 1");
         }
     }
 

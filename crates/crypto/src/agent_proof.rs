@@ -46,7 +46,7 @@ pub enum ProofError {
     #[error("the card in the agent's proof is not from this Registry")]
     Card,
     /// The proof is not signed by the key in its agent card.
-    #[error("the agent's proof has a wrong signature")]
+    #[error("the agent's proof has an invalid signature")]
     Signature,
 }
 

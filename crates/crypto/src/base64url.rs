@@ -53,13 +53,13 @@ pub enum Base64UrlError {
         byte: u8,
     },
     /// The input's length is impossible in base64url, or is not the expected length.
-    #[error("{characters} characters are not the base64url of so many bytes")]
+    #[error("invalid base64url length: {characters} characters")]
     Length {
         /// The input's actual length.
         characters: usize,
     },
     /// The last character has nonzero unused bits, or the input is padded.
-    #[error("the last base64url character carries unused bits")]
+    #[error("the last base64url character has unused bits set")]
     UnusedBits,
 }
 

@@ -84,8 +84,8 @@ macro_rules! text_form {
 ///
 /// ```
 /// conclave_crypto::nominal_identifier! {
-///   /// A parcel under way.
-///   pub struct ParcelId("prc_", 16);
+///     /// The id of a parcel.
+///     pub struct ParcelId("prc_", 16);
 /// }
 /// let parcel = ParcelId::from_bytes([1; 16]);
 /// assert_eq!(parcel.to_string(), "prc_AQEBAQEBAQEBAQEBAQEBAQ");

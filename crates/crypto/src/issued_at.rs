@@ -27,7 +27,7 @@ impl IssuedAt {
 
 /// The error returned when a string is not a valid date and time in exactly the form `YYYY-MM-DDTHH:mm:ssZ`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not a whole second of UTC as YYYY-MM-DDTHH:mm:ssZ")]
+#[error("not a UTC time of the form YYYY-MM-DDTHH:mm:ssZ")]
 pub struct IssuedAtError;
 
 impl FromStr for IssuedAt {

@@ -228,7 +228,9 @@ impl<'de> Deserialize<'de> for PublicJwk {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let JwkMembers { crv, kty, x } = JwkMembers::deserialize(deserializer)?;
         if crv != "Ed25519" || kty != "OKP" {
-            return Err(de::Error::custom("a public key needs crv Ed25519 and kty OKP"));
+            return Err(de::Error::custom(
+                "a public key must have crv Ed25519 and kty OKP",
+            ));
         }
         let x = base64url::decode_array(&x).map_err(de::Error::custom)?;
         PublicKey::from_bytes(x).map(Self).map_err(de::Error::custom)
@@ -285,7 +287,7 @@ impl fmt::Debug for Signature {
 
 /// The error returned when a signature does not verify.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the signature is not this key's over this message")]
+#[error("the signature does not match this key and message")]
 pub struct SignatureVerificationError;
 
 /// An agent's private key. Its seed is wiped when it is dropped.

@@ -22,7 +22,7 @@ pub struct UserId(String);
 
 /// The error returned when a user id is empty or too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a user id has 1 to {USER_ID_BYTES_MAX} bytes, not {bytes}")]
+#[error("a user id must be 1 to {USER_ID_BYTES_MAX} bytes, not {bytes}")]
 pub struct UserIdError {
     /// The length of the rejected string, in bytes.
     pub bytes: usize,

@@ -75,11 +75,11 @@ pub enum Refused {
     #[error(transparent)]
     GroupMessage(#[from] Malformed),
     /// The serialised entry is not a PlaintextCommitLogEntry.
-    #[error("the serialised commit-log entry does not decode")]
+    #[error("failed to decode the serialised commit-log entry")]
     CommitLogEntry,
     /// A plaintext commit-log entry targets a signed topic. Such entries have no publish signature, so
     /// accepting them would let anyone write to the topic.
-    #[error("the group id of a commit-log entry in plain text has 32 bytes, not 16")]
+    #[error("the group id of a plaintext commit-log entry must be 16 bytes, not 32")]
     PlainEntryOnSignedTopic,
     /// A field of a signed envelope has the wrong length.
     #[error(transparent)]

@@ -77,7 +77,7 @@ macro_rules! limits {
                     $(stringify!($name) => Some(<$type>::try_from(value).map(|value| self.$name = value).map_err(|_| {
                         InvalidConfiguration {
                             key: stringify!($name),
-                            problem: format!("{value} is more than {}", <$type>::MAX),
+                            problem: format!("{value} exceeds the maximum of {}", <$type>::MAX),
                         }
                     })),)*
                     _ => None,
@@ -231,8 +231,8 @@ impl Limits {
         Err(InvalidConfiguration {
             key: "max_response_bytes",
             problem: format!(
-                "is {}, but confirming {count} topics of a stream takes up to {frame_bytes} bytes; \
-                 raise it or lower {count_key}",
+                "is {}, but confirming {count} stream topics takes up to {frame_bytes} bytes; raise it or \
+                 lower {count_key}",
                 self.max_response_bytes
             ),
         })
@@ -245,7 +245,7 @@ fn at_most(key: &'static str, value: u64, max: u64, max_name: &str) -> Result<()
     }
     Err(InvalidConfiguration {
         key,
-        problem: format!("needs {value}, and {max_name} is {max}"),
+        problem: format!("requires {value}, which exceeds {max_name} ({max})"),
     })
 }
 
@@ -284,7 +284,7 @@ impl Default for RetentionSeconds {
 /// The error returned when an envelope's expiry time does not fit in an `i64` of nanoseconds. Reported as
 /// INTERNAL, and nothing is stored (OPS-020).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the expiry of an envelope lies beyond the range of the clock")]
+#[error("the envelope's expiry time is out of range")]
 pub struct ExpiryOverflow;
 
 impl RetentionSeconds {
@@ -326,7 +326,7 @@ impl RetentionSeconds {
                     problem: "must not be 0".to_owned(),
                 });
             }
-            at_most(key, seconds, MAX_RETENTION_SECONDS, "the longest retention")?;
+            at_most(key, seconds, MAX_RETENTION_SECONDS, "the maximum retention")?;
             self.expiry_ns(class, now_ns)
                 .map_err(|error| InvalidConfiguration {
                     key,

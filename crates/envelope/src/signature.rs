@@ -22,7 +22,7 @@ const CIPHERTEXT_BYTES_MIN: usize = 16;
 /// The error returned when a field of a signed envelope has the wrong length. Reported as
 /// REASON_MALFORMED_PAYLOAD.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the {field} has {actual} bytes, not {expected}")]
+#[error("the {field} must be {expected} bytes, not {actual}")]
 pub struct WrongLength {
     field: &'static str,
     actual: usize,
@@ -33,10 +33,10 @@ pub struct WrongLength {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidSignature {
     /// The topic's identifier is not the canonical encoding of a curve point, or the point has small order.
-    #[error("the identifier of the topic is not a usable Ed25519 key")]
+    #[error("the topic's identifier is not a usable Ed25519 key")]
     Key,
     /// The signature does not verify for this envelope under the topic's key.
-    #[error("the signature does not verify under the identifier of the topic")]
+    #[error("the signature does not verify against the topic's identifier")]
     Signature,
 }
 
@@ -85,7 +85,7 @@ impl PublishSignature {
             return Err(wrong_length("nonce", &nonce, "12"));
         }
         if ciphertext.len() < CIPHERTEXT_BYTES_MIN {
-            return Err(wrong_length("ciphertext", &ciphertext, "16 or more"));
+            return Err(wrong_length("ciphertext", &ciphertext, "at least 16"));
         }
         Self::new(topic, Content::Entry { nonce, ciphertext }, &entry.signature)
     }

@@ -100,10 +100,10 @@ pub enum TopicError {
     #[error("the topic is empty")]
     Empty,
     /// The first byte is not a known kind.
-    #[error("the topic has the unknown kind {0:#04x}")]
+    #[error("unknown topic kind {0:#04x}")]
     UnknownKind(u8),
     /// The identifier is too short or too long for its kind.
-    #[error("the {} of a {kind} topic has {actual} bytes, not {}", kind.identifier_name(), kind.identifier_lengths())]
+    #[error("the {} of this {kind} topic must be {} bytes, not {actual}", kind.identifier_name(), kind.identifier_lengths())]
     IdentifierLength {
         /// The kind of the topic.
         kind: TopicKind,
@@ -112,10 +112,10 @@ pub enum TopicError {
     },
     /// The topic is a signed topic, but the deployment supports only the contract's edition of the wire
     /// format, which has none.
-    #[error("the group id has 32 bytes, and this deployment serves only groups with 16-byte ids")]
+    #[error("the group id is 32 bytes, but this deployment only supports 16-byte group ids")]
     SignedNotServed,
     /// An inbox id is not 64 hexadecimal characters.
-    #[error("the inbox id is not 64 hexadecimal characters")]
+    #[error("the inbox id must be 64 hexadecimal characters")]
     InboxId,
 }
 

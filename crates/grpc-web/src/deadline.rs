@@ -7,7 +7,7 @@ const MAX_DIGITS: usize = 8;
 
 /// The error for a `grpc-timeout` value that is not 1 to 8 digits followed by a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("grpc-timeout is not 1 to 8 digits followed by one of H M S m u n")]
+#[error("grpc-timeout must be 1 to 8 digits followed by H, M, S, m, u or n")]
 pub struct InvalidTimeout;
 
 /// Parses a `grpc-timeout` header: 1 to 8 digits followed by one of the units `H M S m u n`.

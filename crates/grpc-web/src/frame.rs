@@ -32,13 +32,13 @@ pub enum Frame {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// A frame has its compressed flag set.
-    #[error("a message is compressed, and no compression is supported")]
+    #[error("compressed messages are not supported")]
     Compressed,
     /// A flag byte has undefined bits set.
-    #[error("a frame has the unknown flags {0:#04x}")]
+    #[error("unknown frame flags {0:#04x}")]
     UnknownFlags(u8),
     /// A payload exceeds its size limit.
-    #[error("a message of {length} bytes is longer than {max} bytes")]
+    #[error("a message of {length} bytes exceeds the limit of {max} bytes")]
     TooLong {
         /// The declared length, in bytes.
         length: u64,
@@ -46,13 +46,13 @@ pub enum FrameError {
         max: u64,
     },
     /// The body ended in the middle of a frame.
-    #[error("the body ends within a frame")]
+    #[error("the body ends in the middle of a frame")]
     Truncated,
     /// Data follows the trailers.
-    #[error("the body goes on after its trailers")]
+    #[error("unexpected data after the trailers")]
     AfterTrailers,
     /// A text-encoded body is not valid base64.
-    #[error("the body is not base64")]
+    #[error("the body is not valid base64")]
     NotBase64,
 }
 

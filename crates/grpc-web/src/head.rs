@@ -24,10 +24,10 @@ impl Status {
             // in the body.
             (Some(status), _) if !status.is_ok() => Some(status),
             (_, 200) if encoding == Some(Encoding::Binary) => None,
-            (_, 200) => Some(Status::unknown("the backend's answer is not gRPC-Web")),
+            (_, 200) => Some(Status::unknown("the backend's response is not gRPC-Web")),
             _ => Some(Status::new(
                 Code::from_http_status(http_status),
-                format!("the backend answered with HTTP status {http_status}"),
+                format!("the backend returned HTTP status {http_status}"),
             )),
         }
     }

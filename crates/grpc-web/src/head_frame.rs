@@ -50,7 +50,7 @@ pub enum HeadError {
     #[error("the head frame is incomplete")]
     Truncated,
     /// The frame has too many bytes or too many lines.
-    #[error("the head frame has more than {HEAD_BYTES_MAX} bytes or {LINES_MAX} lines")]
+    #[error("the head frame exceeds {HEAD_BYTES_MAX} bytes or {LINES_MAX} lines")]
     TooLong,
 }
 

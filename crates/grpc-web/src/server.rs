@@ -145,7 +145,7 @@ impl UnaryRequest {
                     return self.fail(several_messages());
                 }
                 Ok(Some(Frame::Trailers(_))) => {
-                    return self.fail(Status::internal("a request has no trailers"));
+                    return self.fail(Status::internal("a request must not have trailers"));
                 }
                 Err(error) => return self.fail(error.to_request_status()),
             }
@@ -167,7 +167,7 @@ impl UnaryRequest {
             (Some(failure), _) => Err(failure),
             (None, Some(message)) => Ok(message),
             (None, None) => Err(Status::unimplemented(
-                "the method takes exactly one message, not none",
+                "expected exactly one request message, got none",
             )),
         }
     }
@@ -179,7 +179,7 @@ impl UnaryRequest {
 }
 
 fn several_messages() -> Status {
-    Status::unimplemented("the method takes exactly one message, not several")
+    Status::unimplemented("expected exactly one request message, got several")
 }
 
 /// Returns the content type and CORS headers for every response, including errors. The caller may add more,
@@ -274,7 +274,7 @@ pub fn error_response(encoding: Encoding, status: &Status) -> Bytes {
 
 /// The error for a response message that exceeds the size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a response message of {length} bytes is longer than {max_message_bytes} bytes")]
+#[error("a response message of {length} bytes exceeds the limit of {max_message_bytes} bytes")]
 pub struct MessageTooLong {
     /// The length of the message, in bytes.
     pub length: usize,

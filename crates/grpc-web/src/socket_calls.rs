@@ -12,13 +12,13 @@ pub const CALL_BYTES_MAX: usize = 128 << 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallRefused {
     /// The call is larger than [`CALL_BYTES_MAX`].
-    #[error("a call on a WebSocket may have {CALL_BYTES_MAX} bytes")]
+    #[error("a WebSocket call must be at most {CALL_BYTES_MAX} bytes")]
     TooLong,
     /// [`RUNNING_MAX`] calls are already in flight.
-    #[error("a WebSocket runs {RUNNING_MAX} calls at once")]
+    #[error("a WebSocket allows at most {RUNNING_MAX} concurrent calls")]
     TooMany,
     /// The socket's call budget is exhausted, and the client has already been told to stop sending calls.
-    #[error("this WebSocket takes no more calls")]
+    #[error("this WebSocket no longer accepts calls")]
     Spent,
 }
 

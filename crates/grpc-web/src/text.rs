@@ -10,7 +10,7 @@ const QUANTUM: usize = 4;
 
 /// The error for a body that is not valid base64.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the body is not base64")]
+#[error("the body is not valid base64")]
 pub struct InvalidBase64;
 
 /// An incremental base64 decoder.

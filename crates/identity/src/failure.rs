@@ -17,7 +17,7 @@ pub enum IdentityFailure {
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// A wallet signature could not be checked on its blockchain. Reported as UNAVAILABLE (API-231).
-    #[error("no verdict on a wallet signature of {} on chain {} at block {block_number}", account.address, account.chain_id)]
+    #[error("could not check the wallet signature of {} on chain {} at block {block_number}", account.address, account.chain_id)]
     NoVerdict {
         /// The claimed signer.
         account: AccountId,
@@ -26,7 +26,7 @@ pub enum IdentityFailure {
     },
     /// A stored update cannot be decoded or applied, which means that storage is corrupt. Reported as
     /// INTERNAL.
-    #[error("the stored identity update {entry} is damaged: {problem}")]
+    #[error("stored identity update {entry} is corrupt: {problem}")]
     DamagedHistory {
         /// The index of the corrupt update in the inbox's log.
         entry: usize,
@@ -39,13 +39,13 @@ pub enum IdentityFailure {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The inbox's log already holds the maximum number of updates (API-234).
-    #[error("the inbox has {max} identity updates and may have no more")]
+    #[error("the inbox has reached the limit of {max} identity updates")]
     LogFull {
         /// The limit on updates per inbox.
         max: u32,
     },
     /// The request contains another update for the same inbox (API-233).
-    #[error("the request has two identity updates for one inbox")]
+    #[error("the request has more than one identity update for the same inbox")]
     SecondOfInbox,
     /// The update is malformed.
     #[error(transparent)]
@@ -54,10 +54,10 @@ pub enum Refusal {
     #[error(transparent)]
     Signature(#[from] SignatureError),
     /// A smart contract wallet rejected the signature made in its name.
-    #[error("a wallet refuses a signature")]
+    #[error("a wallet rejected a signature")]
     WalletSignature,
     /// A wallet signature refers to a block that is in the future or too old (IDENT-062).
-    #[error("a wallet signature names a block that is not fresh")]
+    #[error("a wallet signature refers to a block that is too old or in the future")]
     BlockNotFresh,
     /// The handle claim fails one of the checks that only the backend performs.
     #[error(transparent)]

@@ -197,7 +197,7 @@ pub enum HandleRefusal {
     #[error("another inbox has claimed the handle")]
     Taken,
     /// The name part is shorter than the deployment allows (API-297).
-    #[error("the name part of the handle has fewer than {min} letters")]
+    #[error("the name part of the handle must be at least {min} characters long")]
     TooShort {
         /// The minimum length, in characters.
         min: u32,
@@ -206,7 +206,7 @@ pub enum HandleRefusal {
     #[error("the name part of the handle is reserved")]
     Reserved,
     /// The inbox's last claim is less than seven days old (API-298).
-    #[error("the inbox has claimed a handle less than seven days ago")]
+    #[error("the inbox already claimed a handle in the last seven days")]
     TooSoon,
 }
 

@@ -122,9 +122,9 @@ impl History {
 /// The reason why a stored update cannot be read back.
 #[derive(Debug, thiserror::Error)]
 enum Damage {
-    #[error("it does not decode: {0}")]
+    #[error("failed to decode it: {0}")]
     Decode(#[from] prost::DecodeError),
-    #[error("it is no identity update")]
+    #[error("it is not an identity update")]
     OtherKind,
     #[error(transparent)]
     Refused(#[from] Refusal),

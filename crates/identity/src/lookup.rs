@@ -43,7 +43,7 @@ pub enum LookupKey {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LookupError {
     /// A handle that does not match the grammar (API-299).
-    #[error("an identifier of the kind handle is not a handle")]
+    #[error("an identifier of kind handle is not a valid handle")]
     Handle,
 }
 

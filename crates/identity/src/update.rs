@@ -78,28 +78,28 @@ pub enum StructureError {
         action: usize,
     },
     /// An action's identifier is missing or malformed.
-    #[error("action {action} names no well-formed identifier")]
+    #[error("action {action} has a missing or malformed identifier")]
     Identifier {
         /// The index of the action.
         action: usize,
     },
     /// A signature is missing or of an unknown kind, such as the retired delegated signature.
-    #[error("action {action} lacks a signature")]
+    #[error("action {action} is missing a signature")]
     NoSignature {
         /// The index of the action.
         action: usize,
     },
     /// A claimed handle is malformed.
-    #[error("action {action} claims what is no handle")]
+    #[error("action {action} claims a malformed handle")]
     Handle {
         /// The index of the action.
         action: usize,
     },
     /// A handle claim is not the only action in its update (IDENT-079).
-    #[error("a handle claim must be the only action of its identity update")]
+    #[error("a handle claim must be the only action in its identity update")]
     ClaimNotAlone,
     /// The update has more than [`MAX_ACTIONS`] actions (IDENT-094).
-    #[error("the identity update has {actions} actions, more than {MAX_ACTIONS}")]
+    #[error("the identity update has {actions} actions, but the limit is {MAX_ACTIONS}")]
     TooManyActions {
         /// The number of actions in the update.
         actions: usize,

@@ -227,7 +227,7 @@ impl fmt::Display for CallerId {
 /// The error for text that is not a valid caller id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a caller is api_key:<name>, api_key:<name>@<address>, jwt:<issuer>#<subject>, user:<user id>, \
+    "a caller must be api_key:<name>, api_key:<name>@<address>, jwt:<issuer>#<subject>, user:<user id>, \
      program:<name>, agent:<agent id> or ip:<address>"
 )]
 pub struct CallerIdError;

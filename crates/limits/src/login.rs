@@ -40,7 +40,7 @@ impl Login {
             Some(user) if user.principal_id() == owner => Ok(()),
             Some(_) => Err(other_user()),
             None => Err(Status::unauthenticated(
-                "a device is served only with its user's login",
+                "calls from a device require its user's login",
             )),
         }
     }

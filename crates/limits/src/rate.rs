@@ -102,14 +102,14 @@ pub enum RatesError {
     #[error("{0:?} is neither <count>/<seconds> nor \"{UNLIMITED}\"")]
     Form(String),
     /// A rate's window is not between 1 second and 30 days.
-    #[error("the window {0} is not 1 to {WINDOW_SECONDS_MAX} seconds")]
+    #[error("the window must be 1 to {WINDOW_SECONDS_MAX} seconds, not {0}")]
     Window(u32),
     /// A rate's count is 0, or exceeds one unit per nanosecond, at which a unit's cost would round down to
     /// zero.
-    #[error("the count {0} is 0 or more than one per nanosecond")]
+    #[error("the count must be at least 1 and at most one per nanosecond, not {0}")]
     Count(u64),
     /// Two rates have the same window.
-    #[error("has two rates for {0} seconds")]
+    #[error("has two rates with the same window of {0} seconds")]
     EqualWindows(u32),
     /// The list has more than three rates.
     #[error("has more than {RATES_MAX} rates")]

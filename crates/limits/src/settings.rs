@@ -52,7 +52,7 @@ impl RateSettings {
         let category = Category::ALL
             .into_iter()
             .find(|category| category.name().to_ascii_uppercase() == name)
-            .ok_or("names no category of rate limit")?;
+            .ok_or("does not match any rate limit category")?;
         self.rates.push((category, kind, parse_rates(value)?));
         Ok(())
     }
@@ -69,7 +69,7 @@ impl RateSettings {
             let caller: CallerId = name.parse().map_err(|error| format!("{name}: {error}"))?;
             let rates = parse_override(words).map_err(|error| format!("{name}: {error}"))?;
             if self.overrides.insert(caller.to_string(), rates).is_some() {
-                return Err(format!("{name}: this caller has two entries"));
+                return Err(format!("{name}: this caller is listed twice"));
             }
         }
         Ok(())
@@ -142,14 +142,14 @@ fn parse_override<'a>(words: impl Iterator<Item = &'a str>) -> Result<Vec<(Categ
         let (category, rates) = word
             .split_once('=')
             .and_then(|(name, rates)| Some((Category::named(name)?, rates)))
-            .ok_or_else(|| format!("{word:?} is not <category>=<rates>"))?;
+            .ok_or_else(|| format!("{word:?} is not of the form <category>=<rates>"))?;
         if all.iter().any(|(other, _)| *other == category) {
             return Err(format!("{} is set twice", category.name()));
         }
         all.push((category, parse_rates(rates)?));
     }
     if all.is_empty() {
-        return Err("no rates follow this caller".to_owned());
+        return Err("expected <category>=<rates> after this caller".to_owned());
     }
     Ok(all)
 }
@@ -192,14 +192,17 @@ mod tests {
     #[test]
     fn an_invalid_setting_is_refused_with_its_fault() {
         for (text, fault) in [
-            ("publish=1/1", "a caller is"),
-            ("api_key:a", "no rates"),
-            ("api_key:a ip:192.0.2.1 publish=1/1", "is not <category>"),
-            ("api_key:a publish=1/1 publish=2/1", "twice"),
+            ("publish=1/1", "a caller must be"),
+            ("api_key:a", "<rates> after this caller"),
+            (
+                "api_key:a ip:192.0.2.1 publish=1/1",
+                "is not of the form <category>",
+            ),
+            ("api_key:a publish=1/1 publish=2/1", "set twice"),
             ("api_key:a publish=4294967296/60", "count above"),
             (
                 "ip:2001:db8::1 push=1/1; ip:2001:db8::2 upload=1/1",
-                "two entries",
+                "caller is listed twice",
             ),
         ] {
             let error = RateSettings::default().set_overrides(text).unwrap_err();

@@ -24,9 +24,11 @@ pub fn rate_limited(category: &str, delay_ms: u64) -> Status {
         }],
     };
     let retry_delay = Duration::from_millis(delay_ms).try_into().ok();
-    Status::resource_exhausted(format!("the {category} limit is reached; retry in {delay_ms} ms"))
-        .with_detail(ERROR_INFO, error.encode_to_vec())
-        .with_detail(RETRY_INFO, RetryInfo { retry_delay }.encode_to_vec())
+    Status::resource_exhausted(format!(
+        "the {category} limit was reached; retry in {delay_ms} ms"
+    ))
+    .with_detail(ERROR_INFO, error.encode_to_vec())
+    .with_detail(RETRY_INFO, RetryInfo { retry_delay }.encode_to_vec())
 }
 
 /// Builds the UNAUTHENTICATED status for a rejected agent proof. Its `ErrorInfo` lets a client distinguish

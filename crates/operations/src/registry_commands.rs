@@ -102,7 +102,8 @@ pub fn check_restore(configuration: &RegistryConfiguration, plan: &RestorePlan) 
     plan.check_schema("registry", &SCHEMA)?;
     if plan.wire_version != Some(WIRE_VERSION.to_string()) {
         return Err(Status::failed_precondition(format!(
-            "the backup's cards have another wire version than {WIRE_VERSION}; restore it with the release that made it"
+            "the backup's cards do not use wire version {WIRE_VERSION}; restore it with the release that \
+             created it"
         )));
     }
     let Some(needed) = plan.configured_key.as_deref() else {

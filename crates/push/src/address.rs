@@ -16,7 +16,7 @@ pub enum AddressError {
     #[error("must use https")]
     NotHttps,
     /// The host is an IP address or a local name.
-    #[error("must name a public domain")]
+    #[error("must have a public domain name as its host")]
     NotPublic,
     /// The host is not on any allowlist.
     #[error("has a host that this deployment does not allow")]
@@ -65,7 +65,9 @@ impl FromStr for Domains {
         let pattern =
             |entry: &str| match entry == "*" || is_domain_name(entry.strip_prefix("*.").unwrap_or(entry)) {
                 true => Ok(entry.to_ascii_lowercase()),
-                false => Err(format!("{entry:?} is not like example.org, *.example.org or *")),
+                false => Err(format!(
+                    "{entry:?} is not of the form example.org, *.example.org or *"
+                )),
             };
         entries(list).map(pattern).collect::<Result<_, _>>().map(Self)
     }

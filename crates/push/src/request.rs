@@ -56,7 +56,7 @@ pub fn register(message: Bytes, settings: &PushSettings) -> Result<Parsed<Target
     let content = match request.delivery {
         Some(Delivery::Http(delivery)) => Webhook::parse(delivery, settings).map(Target::Webhook),
         _ => Err(Status::failed_precondition(
-            "this deployment has no channel but HTTPS: it delivers to neither APNs nor FCM",
+            "this deployment only delivers over HTTPS; APNs and FCM are not supported",
         )),
     };
     Ok(Parsed { owner, content })
@@ -103,7 +103,7 @@ pub fn decode_update(message: Bytes) -> Result<wire::UpdateSubscriptionsRequest,
     let keys_max = CHANGES_MAX * HMAC_KEYS_MAX;
     if changes.nth(CHANGES_MAX).is_some() || keys.nth(keys_max).is_some() {
         return Err(Status::invalid_argument(format!(
-            "an update has at most {CHANGES_MAX} adds and removes together, and {keys_max} keys"
+            "an update can contain at most {CHANGES_MAX} adds and removes in total, and {keys_max} keys"
         )));
     }
     decode(message)
@@ -132,11 +132,11 @@ fn check_changes(changes: &Changes, editions: Editions) -> Result<(), Status> {
         let topic = wire::Topic { topic: topic.clone() };
         let topic = Topic::from_wire(Some(&topic), editions).map_err(|error| error.to_string())?;
         if !matches!(topic.kind(), TopicKind::GroupMessage | TopicKind::Welcome) {
-            return Err("only topics of group messages and Welcomes have pushes".to_owned());
+            return Err("push is only available for group message and Welcome topics".to_owned());
         }
         match seen.insert(topic) {
             true => Ok(()),
-            false => Err("the topic is named twice".to_owned()),
+            false => Err("the topic is listed twice".to_owned()),
         }
     };
     for (index, add) in changes.adds.iter().enumerate() {
@@ -167,7 +167,7 @@ fn owner(id: Bytes, secret: &[u8]) -> Result<Owner, Status> {
     for (name, length) in [("recipient_id", id.len()), ("recipient_secret", secret.len())] {
         if length != RECIPIENT_BYTES {
             return Err(Status::invalid_argument(format!(
-                "{name} has {length} bytes, not {RECIPIENT_BYTES}"
+                "{name} must be {RECIPIENT_BYTES} bytes, not {length}"
             )));
         }
     }
@@ -177,5 +177,5 @@ fn owner(id: Bytes, secret: &[u8]) -> Result<Owner, Status> {
 
 fn decode<T: Message + Default>(message: Bytes) -> Result<T, Status> {
     T::decode(message)
-        .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))
+        .map_err(|error| Status::invalid_argument(format!("failed to decode the request: {error}")))
 }

@@ -65,13 +65,13 @@ impl WebPush {
             .route(Channel::WebPush, &request.endpoint)
             .map_err(|error| invalid(format!("endpoint {error}")))?;
         if request.p256dh.len() != PUBLIC_KEY_BYTES || PublicKey::from_sec1_bytes(&request.p256dh).is_err() {
-            return Err(invalid("p256dh is not an uncompressed point of P-256".to_owned()));
+            return Err(invalid("p256dh is not an uncompressed P-256 point".to_owned()));
         }
         if request.auth.len() != AUTH_BYTES {
-            return Err(invalid(format!("auth must have {AUTH_BYTES} bytes")));
+            return Err(invalid(format!("auth must be {AUTH_BYTES} bytes")));
         }
         if !(1..=TITLE_BYTES_MAX).contains(&request.title.len()) {
-            return Err(invalid(format!("title must have 1 to {TITLE_BYTES_MAX} bytes")));
+            return Err(invalid(format!("title must be 1 to {TITLE_BYTES_MAX} bytes")));
         }
         let navigate =
             HttpUrl::parse(&request.navigate).map_err(|error| invalid(format!("navigate {error}")))?;
@@ -80,7 +80,7 @@ impl WebPush {
             json!({ "web_push": 8030, "mutable": true, "notification": notification }).to_string();
         if plaintext.len() > PLAINTEXT_BYTES_MAX {
             return Err(invalid(
-                "title and navigate together do not fit into a push".to_owned(),
+                "title and navigate together exceed the size limit of a push message".to_owned(),
             ));
         }
         Ok(Self {

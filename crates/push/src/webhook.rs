@@ -38,7 +38,7 @@ impl Webhook {
         let HttpDelivery { url, signing_key } = delivery;
         if !settings.serves(Channel::Webhook) {
             return Err(Status::failed_precondition(
-                "this deployment sends no webhooks: its operator has allowed no domains",
+                "webhooks are disabled on this deployment: its operator has not allowed any domains",
             ));
         }
         settings
@@ -46,7 +46,7 @@ impl Webhook {
             .map_err(|error| Status::invalid_argument(format!("url {error}")))?;
         if !SIGNING_KEY_BYTES.contains(&signing_key.len()) {
             return Err(Status::invalid_argument(format!(
-                "signing_key has {} bytes, not {} to {}",
+                "signing_key is {} bytes, expected {} to {}",
                 signing_key.len(),
                 SIGNING_KEY_BYTES.start(),
                 SIGNING_KEY_BYTES.end()

@@ -63,7 +63,7 @@ impl NamePolicy {
 
 /// The error returned when a string is not a valid [`NamePolicy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("is not open, token, or claim: or user: followed by the name of a claim")]
+#[error("must be open, token, claim:<claim name> or user:<claim name>")]
 pub struct NamePolicyError;
 
 impl std::str::FromStr for NamePolicy {
@@ -152,7 +152,8 @@ impl fmt::Debug for RegistryConfiguration {
 pub enum AdmissionTokenError {
     /// The token is too short to be secure, or too long.
     #[error(
-        "an admission token has {ADMISSION_TOKEN_LENGTH_MIN} to {ADMISSION_TOKEN_LENGTH_MAX} characters, not {length}"
+        "an admission token must be {ADMISSION_TOKEN_LENGTH_MIN} to {ADMISSION_TOKEN_LENGTH_MAX} characters \
+         long, not {length}"
     )]
     Length {
         /// The token's length, in characters.
@@ -160,7 +161,8 @@ pub enum AdmissionTokenError {
     },
     /// The token is not a valid `token68` (RFC 9110 section 11.2).
     #[error(
-        "character {offset} of the admission token is not a letter, a digit or one of - . _ ~ + / and a final ="
+        "character {offset} of the admission token is invalid; use only letters, digits and - . _ ~ + / \
+         with optional = padding at the end"
     )]
     Character {
         /// The byte offset of the invalid character.

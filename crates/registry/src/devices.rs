@@ -192,13 +192,13 @@ impl<S: Sql> Registry<S> {
             .ok()
             .and_then(|text| text.parse().ok());
         user.map(Some)
-            .ok_or_else(|| Failure(Status::internal("a stored user id is damaged")))
+            .ok_or_else(|| Failure(Status::internal("a stored user id is corrupt")))
     }
 
     fn require_device(&self, name: &AgentName, owner: Option<&UserId>) -> Result<(), Failure> {
         let problem = match owner {
-            Some(_) if self.owner_of(name)?.as_ref() != owner => "is no device of the calling user",
-            None if self.device(name)?.is_none() => "is no device",
+            Some(_) if self.owner_of(name)?.as_ref() != owner => "is not a device of the calling user",
+            None if self.device(name)?.is_none() => "is not a device",
             _ => return Ok(()),
         };
         Err(Failure(Status::not_found(format!("{name} {problem}"))))

@@ -86,7 +86,8 @@ impl<S: Sql> Registry<S> {
             // `erase_user`.
             if self.exists("SELECT 1 FROM device WHERE user_id = ? LIMIT 1 OFFSET ?", &[blob(user), listed.into()])? {
                 return Err(Failure(Status::failed_precondition(
-                    "the user has added a device meanwhile; end the user's login, and erase the user again",
+                    "the user added a device during the erasure; end the user's login, and erase the user \
+                     again",
                 )));
             }
             let devices = self.sql.query("UPDATE device SET user_id = x'', opened_ms = 0 WHERE user_id = ? RETURNING 1", &id)?;

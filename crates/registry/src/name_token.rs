@@ -27,7 +27,7 @@ impl<S: Sql> Registry<S> {
     ) -> Result<String, Status> {
         if is_for_devices(name) {
             return Err(Status::failed_precondition(format!(
-                "the name {name} begins like the name of a user's device"
+                "the name {name} starts with a prefix that is reserved for users' devices"
             )));
         }
         if self.is_taken(name)? {

@@ -49,7 +49,7 @@ impl<S: Sql> Registry<S> {
         // Both failures return the same error, so that a caller cannot tell which check failed.
         if !(request.is_proven_by(&attempt.proof) && is_admitted) {
             return Err(Failure(Status::unauthenticated(
-                "the proof of possession or the admission token is wrong",
+                "the proof of possession or the admission token is invalid",
             )));
         }
         if self.is_suspended(&request.agent_name)? {
@@ -130,11 +130,8 @@ impl<S: Sql> Registry<S> {
         now_ns: u64,
         randomness: &mut dyn Randomness,
     ) -> Result<Vec<u8>, Failure> {
-        let issued_at = IssuedAt::from_unix_seconds(seconds(now_ns)).ok_or_else(|| {
-            Failure(Status::internal(
-                "the Registry's clock shows no year before 10000",
-            ))
-        })?;
+        let issued_at = IssuedAt::from_unix_seconds(seconds(now_ns))
+            .ok_or_else(|| Failure(Status::internal("the Registry's clock is past the year 9999")))?;
         let agent_id = self.mint(randomness)?;
         let (agent_name, principal_id) = match owner {
             Some(user) => (device_name(agent_id), user.principal_id()),

@@ -87,25 +87,25 @@ impl Sender {
     pub(crate) fn require_user(&self) -> Result<&UserId, Status> {
         self.user
             .as_ref()
-            .ok_or_else(|| Status::unauthenticated("this call needs a user's login"))
+            .ok_or_else(|| Status::unauthenticated("this call requires a user's login"))
     }
 
     pub(crate) fn require_agent(&self) -> Result<AgentId, Status> {
         self.agent
-            .ok_or_else(|| Status::permission_denied("this call needs the proof of a device"))
+            .ok_or_else(|| Status::permission_denied("this call requires a device's proof"))
     }
 }
 
 pub(crate) fn decode<R: Rpc>(bytes: &[u8]) -> Result<R::Request, Status> {
     if bytes.len() > REQUEST_BYTES_MAX {
         let message = format!(
-            "the request has {} bytes, at most {REQUEST_BYTES_MAX} are read",
+            "the request is {} bytes, exceeding the limit of {REQUEST_BYTES_MAX}",
             bytes.len()
         );
         return Err(Status::invalid_argument(message));
     }
     R::Request::decode(bytes)
-        .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))
+        .map_err(|error| Status::invalid_argument(format!("failed to decode the request: {error}")))
 }
 
 /// Decodes the wrapper in which the Worker passes a request and the caller's identity. Unknown fields are
@@ -179,7 +179,7 @@ pub(crate) fn user_key(request: LookupUserRequest) -> Result<UserKey, Status> {
         Some(UserBy::AgentId(text)) => field("agent_id", &text).map(device_name).map(UserKey::Device),
         Some(UserBy::AgentName(text)) => field("agent_name", &text).map(UserKey::Device),
         None => Err(Status::invalid_argument(
-            "exactly one of user_id, agent_id and agent_name is needed",
+            "exactly one of user_id, agent_id and agent_name is required",
         )),
     }
 }
@@ -196,7 +196,7 @@ pub(crate) fn lookup(request: LookupRequest) -> Result<LookupKey, Status> {
         Some(By::AgentId(text)) => field("agent_id", &text).map(LookupKey::AgentId),
         Some(By::AgentName(text)) => field("agent_name", &text).map(LookupKey::AgentName),
         None => Err(Status::invalid_argument(
-            "exactly one of agent_id and agent_name is needed",
+            "exactly one of agent_id and agent_name is required",
         )),
     }
 }

@@ -117,7 +117,7 @@ impl<S: Sql> Registry<S> {
         if let Some((_, until)) = signers.retiring {
             let left = until - seconds(now_ns);
             return Err(Status::failed_precondition(format!(
-                "the last rotation takes effect in {left} seconds"
+                "the previous rotation is still pending; it takes effect in {left} seconds"
             )));
         }
         let needs_seed = || {

@@ -69,7 +69,8 @@ const TABLES: &[&str] = &[
 pub enum RegistryOpenError {
     /// The database is empty although a key is pinned, so its data must have been lost.
     #[error(
-        "the storage is empty, but CONCLAVE_REGISTRY_KEY is set. Restore a backup. Only for a new deployment, leave that variable empty"
+        "the storage is empty, but CONCLAVE_REGISTRY_KEY is set. Restore a backup. Leave that variable empty \
+         only for a new deployment"
     )]
     Lost,
     /// The database's first key differs from the pinned key.
@@ -84,8 +85,8 @@ pub enum RegistryOpenError {
     },
     /// The configured seed does not match any of the database's signing keys.
     #[error(
-        "the storage belongs to the signer {stored}, but the configured seed is that of {configured}. Put the old seed back; \
-         docs/names.md explains how to rotate the key"
+        "the storage belongs to the signer {stored}, but the configured seed belongs to {configured}. \
+         Put the old seed back; docs/names.md explains how to rotate the key"
     )]
     SignerMismatch {
         /// The thumbprint URI of the database's newest signing key.
@@ -94,14 +95,14 @@ pub enum RegistryOpenError {
         configured: String,
     },
     /// The seed of the database's newest signing key is neither stored nor configured.
-    #[error("the storage belongs to the signer {stored}, whose seed has to be configured")]
+    #[error("the storage belongs to the signer {stored}, whose seed is not configured")]
     SeedMissing {
         /// The thumbprint URI of the database's newest signing key.
         stored: String,
     },
     /// The database was created for a different wire version.
     #[error(
-        "the storage belongs to wire version {stored}, not to {configured}; a new one needs a new Registry"
+        "the storage uses wire version {stored}, not {configured}; a new wire version requires a new Registry"
     )]
     WireVersionMismatch {
         /// The wire version of the agent cards in the database.
@@ -128,7 +129,8 @@ impl RegistryOpenError {
         match self {
             Self::Lost => "it has no data, but CONCLAVE_REGISTRY_KEY is set; restore a backup",
             Self::PinMismatch { .. } => {
-                "it has another key than CONCLAVE_REGISTRY_KEY; restore a backup with that key, or correct the variable"
+                "its key does not match CONCLAVE_REGISTRY_KEY; restore a backup with that key, or correct \
+                 the variable"
             }
             Self::SignerMismatch { .. } => {
                 "CONCLAVE_REGISTRY_SEED belongs to another key; put the earlier seed back, or delete the secret if there was none"
@@ -137,7 +139,7 @@ impl RegistryOpenError {
                 "the seed of its newest key is missing; set CONCLAVE_REGISTRY_SEED to that seed"
             }
             Self::WireVersionMismatch { .. } => {
-                "its cards have another wire version; deploy the release that wrote them"
+                "its cards use a different wire version; deploy the release that wrote them"
             }
             Self::Migration(MigrationError::EarlierSchema { .. }) => {
                 "its data is too old for this release; deploy the release that wrote it"
@@ -145,9 +147,9 @@ impl RegistryOpenError {
             Self::Migration(MigrationError::LaterSchema { .. }) => {
                 "its data is from a later release; deploy that release again"
             }
-            Self::BrokenRotation => "a stored key rotation is damaged; restore a backup",
+            Self::BrokenRotation => "a stored key rotation is corrupt; restore a backup",
             Self::Migration(MigrationError::Storage(_)) | Self::Sql(_) => {
-                "its storage fails, and the log says how; restore a backup if that lasts"
+                "its storage failed (see the log for details); restore a backup if the problem persists"
             }
         }
     }

@@ -73,7 +73,7 @@ impl<S: Sql> Registry<S> {
     /// Returns the states of the given agents as canonical JSON.
     fn states_json(&self, agent_ids: &[String]) -> Result<String, Status> {
         if agent_ids.len() > TIMESTAMP_AGENTS_MAX {
-            let message = format!("agent_ids: at most {TIMESTAMP_AGENTS_MAX}");
+            let message = format!("agent_ids: at most {TIMESTAMP_AGENTS_MAX} are allowed");
             return Err(Status::invalid_argument(message));
         }
         // Each field starts with its agent id, so the set sorts the fields into canonical order.
@@ -101,7 +101,7 @@ impl<S: Sql> Registry<S> {
         let name = row
             .text(0)?
             .parse()
-            .map_err(|_| Failure(Status::internal("a stored name is damaged")))?;
+            .map_err(|_| Failure(Status::internal("a stored name is corrupt")))?;
         if self.is_agent_suspended(agent, &name, self.owner_of(&name)?.as_ref())? {
             return Ok(AgentState::Suspended);
         }

@@ -24,13 +24,13 @@ pub const INTEGER_MAX: i64 = (1 << 53) - 1;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SqlError {
     /// The database rejected the statement or failed to run it.
-    #[error("the database failed: {message}")]
+    #[error("database error: {message}")]
     Database {
         /// The database's error message.
         message: String,
     },
     /// The change violates a uniqueness, check or foreign-key constraint.
-    #[error("a constraint refused the change: {message}")]
+    #[error("constraint violation: {message}")]
     Constraint {
         /// The database's error message.
         message: String,
@@ -47,7 +47,7 @@ pub enum SqlError {
         found: &'static str,
     },
     /// An integer outside ±[`INTEGER_MAX`].
-    #[error("the integer {value} does not survive the crossing into SQL")]
+    #[error("the integer {value} is outside the range that can be passed to SQL exactly")]
     IntegerRange {
         /// The out-of-range value.
         value: i128,

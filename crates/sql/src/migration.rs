@@ -12,7 +12,8 @@ pub enum MigrationError {
     Storage(#[from] SqlError),
     /// The database's schema version is older than the baseline, the oldest that this build supports.
     #[error(
-        "it has schema version {found}, and this build reads none before {baseline}: run the build that wrote it, or begin with an empty storage"
+        "it has schema version {found}, but this build requires at least {baseline}; run the build that \
+         wrote it, or start with empty storage"
     )]
     EarlierSchema {
         /// The database's schema version.
@@ -21,7 +22,7 @@ pub enum MigrationError {
         baseline: u32,
     },
     /// The database was written by a newer build.
-    #[error("it has schema version {found}, and this build knows up to {known}")]
+    #[error("it has schema version {found}, but this build only supports up to {known}")]
     LaterSchema {
         /// The database's schema version.
         found: u64,

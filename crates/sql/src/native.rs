@@ -54,7 +54,7 @@ impl Database {
         match copied {
             StepResult::Done => Ok(Self::over(connection)),
             other => Err(SqlError::Database {
-                message: format!("the database cannot be copied now: {other:?}"),
+                message: format!("failed to copy the database: {other:?}"),
             }),
         }
     }

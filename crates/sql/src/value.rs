@@ -153,7 +153,7 @@ impl Row {
         let value = self.integer(column)?;
         u64::try_from(value).map_err(|_| SqlError::Shape {
             column,
-            expected: "an integer of at least 0",
+            expected: "a non-negative integer",
             found: "a negative integer",
         })
     }
@@ -198,8 +198,8 @@ impl Row {
     pub fn array<const N: usize>(&self, column: usize) -> Result<[u8; N], SqlError> {
         self.blob(column)?[..].try_into().map_err(|_| SqlError::Shape {
             column,
-            expected: "a blob of its fixed length",
-            found: "a blob of another length",
+            expected: "a fixed-length blob",
+            found: "a blob of the wrong length",
         })
     }
 }

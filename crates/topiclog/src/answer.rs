@@ -117,7 +117,7 @@ pub fn decode(bytes: Vec<u8>) -> Answered {
         result: match outcome {
             Some(Outcome::Response(response)) => Ok(response),
             Some(Outcome::Failure(failure)) => Err(from_failure(failure)),
-            None => Err(versions_differ("an object's answer is of an unknown kind")),
+            None => Err(versions_differ("an object returned an unknown kind of response")),
         },
         router_instance: Some(router_instance).filter(|instance| !instance.is_empty()),
     }
@@ -127,7 +127,7 @@ pub fn decode(bytes: Vec<u8>) -> Answered {
 /// encoded it.
 pub(crate) fn decode_message<T: Message + Default>(message: impl Buf) -> Result<T, Status> {
     T::decode(message)
-        .map_err(|error| Status::internal(format!("a message between objects does not decode: {error}")))
+        .map_err(|error| Status::internal(format!("failed to decode a message between objects: {error}")))
 }
 
 /// Decodes a request to an object. Fails with UNIMPLEMENTED if the request contains an unknown field at any
@@ -182,7 +182,7 @@ pub fn decode_around<R>(response: R, rest: &[u8]) -> Answered<R> {
 }
 
 fn undecodable<R>() -> Answered<R> {
-    Err(Status::internal("an object gave an answer that does not decode")).into()
+    Err(Status::internal("failed to decode an object's response")).into()
 }
 
 /// Converts a status to the wire type used between objects.

@@ -54,7 +54,7 @@ pub struct ChainCost {
 /// The error returned when a signature could not be checked. It is reported as UNAVAILABLE, never as a valid
 /// or invalid signature (API-231).
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("chain {chain_id} gives no verdict: {reason}")]
+#[error("could not get a verdict from chain {chain_id}: {reason}")]
 pub struct Unavailable {
     /// The EIP-155 chain id.
     pub chain_id: u64,
@@ -68,7 +68,7 @@ impl Unavailable {
     pub fn no_route(chain_id: u64) -> Unavailable {
         Unavailable {
             chain_id,
-            reason: "this deployment reaches no such chain".to_owned(),
+            reason: "this chain is not configured in this deployment".to_owned(),
         }
     }
 }

@@ -156,7 +156,7 @@ pub(crate) async fn fetch(platform: &impl Platform) -> Result<DeploymentRecord, 
     DeploymentRecordResponse::decode(answer::decode(answered).result?)
         .ok()
         .and_then(|response| response.record)
-        .ok_or_else(|| Status::internal("a response with the deployment record does not decode"))
+        .ok_or_else(|| Status::internal("failed to decode the deployment record in a response"))
 }
 
 /// Builds a new record from the configuration.
@@ -205,13 +205,13 @@ fn in_effect(
 ) -> Result<Rc<DeploymentRecord>, Status> {
     if record.identifier != configuration.identifier {
         return Err(Status::unavailable(format!(
-            "this deployment was created with the identifier {:?}, and CONCLAVE_IDENTIFIER is now {:?}",
+            "this deployment was created with the identifier {:?}, but CONCLAVE_IDENTIFIER is now {:?}",
             record.identifier, configuration.identifier
         )));
     }
     if record.slot_table != Routing::initial(record.shard_count).to_bytes() {
         return Err(Status::unavailable(
-            "the slot table of this deployment is not the one this build routes by",
+            "this deployment's slot table does not match the one that this build uses for routing",
         ));
     }
     Ok(restored(record, configuration))

@@ -45,7 +45,7 @@ pub(crate) fn named_count(request: &[u8]) -> Option<u32> {
 /// UNAVAILABLE, so a client that receives it retries.
 pub(crate) fn to(count: u32) -> Status {
     Status::unavailable(format!(
-        "the call went to the wrong object, because the shard count is {count}"
+        "the call was routed to the wrong object; the current shard count is {count}"
     ))
     .with_detail(MOVED_TYPE_URL, ShardCount { count }.encode_to_vec())
 }

@@ -32,7 +32,7 @@ impl Oversize {
 
 impl From<Oversize> for Status {
     fn from(oversize: Oversize) -> Self {
-        Status::out_of_range(format!("the read needs {} bytes", oversize.bytes))
+        Status::out_of_range(format!("the read requires {} bytes", oversize.bytes))
             .with_detail(DETAIL, oversize.encode_to_vec())
     }
 }
@@ -40,6 +40,6 @@ impl From<Oversize> for Status {
 /// Returns the error for an oversized response (API-282, API-283).
 pub(crate) fn too_long(max_response_bytes: u64) -> Status {
     Status::out_of_range(format!(
-        "the response is longer than max_response_bytes, {max_response_bytes}; ask for less"
+        "the response exceeds max_response_bytes ({max_response_bytes}); request less data"
     ))
 }

@@ -101,7 +101,7 @@ impl fmt::Display for ObjectName {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// The call timed out. It may still have run.
-    #[error("the call did not answer within {deadline_ms} ms")]
+    #[error("the call timed out after {deadline_ms} ms")]
     DeadlineExceeded {
         /// The deadline that passed, in milliseconds.
         deadline_ms: u32,

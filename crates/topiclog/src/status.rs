@@ -18,9 +18,9 @@ impl From<CallError> for Status {
 /// Converts a database failure to UNAVAILABLE, and invalid data to INTERNAL.
 pub(crate) fn from_sql_error(error: SqlError) -> Status {
     match error {
-        SqlError::Database { .. } => Status::unavailable(format!("the store failed: {error}")),
+        SqlError::Database { .. } => Status::unavailable(format!("storage failed: {error}")),
         SqlError::Constraint { .. } | SqlError::Shape { .. } | SqlError::IntegerRange { .. } => {
-            Status::internal(format!("a stored value breaks an invariant: {error}"))
+            Status::internal(format!("a stored value violates an invariant: {error}"))
         }
     }
 }

@@ -7,7 +7,7 @@ use conclave_sql::{MigrationError, Sql, SqlError};
 
 /// The error returned when an object's database cannot be opened or migrated.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the storage of the object cannot be opened: {0}")]
+#[error("failed to open the object's storage: {0}")]
 pub struct OpenError(MigrationError);
 
 impl From<SqlError> for OpenError {

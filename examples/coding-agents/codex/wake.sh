@@ -1,5 +1,6 @@
 #!/bin/sh
-# Queues a turn in a Codex thread for each message of a known agent. The message itself never becomes part of the prompt.
+# Queues a turn in a Codex thread for each message from a known agent. The message itself never becomes part of the
+# prompt.
 thread=${1:?usage: sh wake.sh THREAD}
 conclave-agent wait --url http://127.0.0.1:8787 --name reviewer --accept none --known-only --follow --json |
   while read -r _; do

@@ -1,4 +1,4 @@
-// Chooses the page: the sign-in, the form for a new deal, a person's room, or support's record.
+// Chooses which page to show: the sign-in form, the new deal form, a user's room, or the record for support staff.
 import { ConclaveProvider } from "@conclave/client/react";
 import { useState } from "react";
 import { createRoot } from "react-dom/client";
@@ -8,13 +8,13 @@ import { Support } from "./support.jsx";
 
 const id = new URLSearchParams(location.search).get("deal");
 
-/** A stand-in, like the Worker's. */
+/** The sign-in form for the stand-in login in worker/stand_ins.js. */
 function SignIn() {
   const signIn = (form) => cookieStore.set("user", form.get("user")).then(() => location.reload());
   return (
     <form action={signIn}>
       <h1>Deal room</h1>
-      <label>Your mail address <input name="user" type="email" required /></label>
+      <label>Your email address <input name="user" type="email" required /></label>
       <button>Sign in</button>
     </form>
   );
@@ -28,7 +28,7 @@ function NewDeal() {
     <form action={open}>
       <h1>Open a deal</h1>
       <label>What is it about? <input name="title" maxLength={100} required /></label>
-      <label>The other person's mail address <input name="partner" type="email" required /></label>
+      <label>The other person's email address <input name="partner" type="email" required /></label>
       <button>Open the deal</button>
       {error && <p role="alert">{error.message}</p>}
     </form>
@@ -37,7 +37,7 @@ function NewDeal() {
 
 function Page({ user, isSupport }) {
   if (!user) return <SignIn />;
-  if (isSupport) return id ? <Support id={id} /> : <p>Open the link of a deal to see its record.</p>;
+  if (isSupport) return id ? <Support id={id} /> : <p>Open a deal's link to see its record.</p>;
   if (!id) return <NewDeal />;
   return <ConclaveProvider url="/conclave"><Room id={id} user={user} /></ConclaveProvider>;
 }

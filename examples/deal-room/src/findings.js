@@ -1,40 +1,48 @@
-// What the witness's notes add to the report on one conversation's export.
+// Combines the witness's notes with the report on a conversation's export.
 
-/** Honest clocks differ by less, and the witnesses need less to certify a post. */
+/**
+ * A gap longer than this is flagged. It exceeds normal clock skew and the time the witnesses take to certify a post.
+ */
 export const GAP_MS_MAX = 300_000;
 
-/** A longer wait for an answer is a silence. */
+/** Waiting longer than this for an answer counts as a silence. */
 const ANSWER_MS_MAX = 86_400_000;
 
-/** Returns what the times show about each post of a report's `result`. A silence counts until `now`, or else until the last post. */
+/**
+ * Returns what the recorded times reveal about each post in a report's `result`. An unanswered post's silence is
+ * measured up to `now`, or up to the last post if `now` is not given.
+ */
 export function findingsOf({ posts: history, states = [] }, notes, devices, now) {
   const byHash = new Map(notes.map((note) => [note.hash, note]));
   const retiredAt = (device) =>
     Date.parse(states.find(({ agent, state }) => agent === device && state === "retired")?.since);
-  // A post that was certified after the notes were read has none.
+  // A post has no note if it was certified after the notes were read.
   const posts = history.map((post) => ({ firstSigners: [], ...byHash.get(post.hash), ...post }));
   return posts.map((post, position) => {
     const reader = devices.find((device) => device !== post.author);
     const rest = posts.slice(position);
-    // A signature covers all earlier posts too. After a retirement, it may be a thief's.
+    // A signature also covers all earlier posts. One made after the device was retired may be a thief's.
     const signedAt = rest.find(({ firstSigners }) => firstSigners.includes(reader))?.certifiedAt;
     const isOwnersSignature = Number.isNaN(retiredAt(reader)) || signedAt < retiredAt(reader);
     const hasSigned = (one) => [...one.actionSigners, ...one.durabilitySigners].some(({ agent }) => agent === reader);
     return {
       ...post,
-      // The witness can learn of a retirement a minute late.
+      // The witness may learn of a retirement up to a minute late.
       device: post.certifiedAt >= retiredAt(post.author) ? "retired" : post.device,
       reader,
       readerHasIt: isOwnersSignature && rest.some(hasSigned),
       readerHadItAt: isOwnersSignature ? signedAt : undefined,
-      // An author can announce a post, and propose it days later.
+      // An author can announce a post and only propose it days later.
       isCertifiedLate: post.certifiedAt - post.receivedAt > GAP_MS_MAX,
       silence: posts[position - 1]?.author === post.author ? undefined : silenceOf(reader, rest, now),
     };
   });
 }
 
-/** Returns the notes of the posts that the history lacks. `replacedBy` is the number of the message that has taken a post's id. */
+/**
+ * Returns the notes for posts that are not in the history. `replacedBy` is the number of the message that was certified
+ * with the same post id, if any.
+ */
 export function uncertifiedOf(history, notes) {
   const hashes = new Set(history.map(({ hash }) => hash));
   const numbers = new Map(history.map(({ author, postId, position }) => [`${author} ${postId}`, position + 1]));
@@ -43,7 +51,7 @@ export function uncertifiedOf(history, notes) {
     .map((note) => ({ ...note, replacedBy: numbers.get(`${note.author} ${note.postId}`) }));
 }
 
-/** The reader was silent after the first of `posts` if no answer came for a day. */
+/** Returns the reader's silence after the first of `posts`, if that post went unanswered for more than a day. */
 function silenceOf(reader, posts, now) {
   const answer = posts.find(({ author }) => author === reader);
   const endedAt = answer ? answer.certifiedAt : (now ?? posts.at(-1).certifiedAt);

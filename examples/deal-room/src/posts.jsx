@@ -1,19 +1,26 @@
-// Draws one conversation for support. The messages and their marks are those of the report on the witness's export, so the page and the
-// signed file cannot disagree. The witness's notes add the times, the texts that were only announced, and who is awaited.
+// Renders one conversation for support staff. The messages and their marks come from the report on the witness's
+// export, so the page cannot disagree with the signed file. The witness's notes add the times, the texts that were
+// announced but not certified, and the members that the conversation is waiting for.
 import { textBlocks } from "@conclave/client";
 import { withDisplay } from "@conclave/client/app";
 import { severityOf } from "@conclave/client/verify";
 import { timeText } from "./api.js";
 import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
 
-/** The file comes straight from our own witness, so the server is not in doubt. `Receipt` covers its open end. */
+/**
+ * Returns whether to show a finding as a warning. The file comes straight from our own witness, so the server is not in
+ * doubt. `Receipt` deals with the file's unconfirmed end.
+ */
 const warns = ({ topic, doubts = [] }) => topic !== "server" && severityOf(doubts) === "warning";
 
 const AWAITED = { proposal: "to finish an announced post", signatures: "to sign a post", votes: "to store a post" };
 
-const DISGUISE = { kind: "disguise", isWarning: true, text: "Has characters or parts that could mislead. Other programs may have shown it differently." };
+const DISGUISE = { kind: "disguise", isWarning: true, text: "Contains characters or data that could be misleading. Other apps may have displayed it differently." };
 
-/** `report` is `undefined` while nothing is certified. `devices` are those of `users`, and only the current conversation has `now`. */
+/**
+ * Renders a conversation's posts. `report` is `undefined` until a post is certified. `devices` lists the device of each
+ * of `users`, and `now` is set only for the current conversation.
+ */
 export function Posts({ report, notes = [], awaited, devices, users, closedAt, now }) {
   if (report?.verdict === "failed") return <p role="alert">{report.headline}. {report.summary}</p>;
   const userOf = (device) => users[devices.indexOf(device)] ?? "a witness";
@@ -27,14 +34,14 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
         {report?.messages.map((message, index) => (
           <Card key={message.number} title={`${message.number}. ${userOf(posts[index].author)}`} post={posts[index]}>
             <Message {...message} />
-            {replacing.has(message.number) && <mark>Its author first announced another text in its place. That text is listed below.</mark>}
+            {replacing.has(message.number) && <mark>The author first announced a different text in its place. That text is listed below.</mark>}
             <Times post={posts[index]} closedAt={closedAt} />
             <Receipt {...posts[index]} reader={userOf(posts[index].reader)} />
           </Card>
         ))}
       </ol>
       {awaited && <Awaited awaited={awaited} states={report?.result.states} userOf={userOf} />}
-      {/* Each author has a list of her own. In one list, a yes would seem to answer the other's text above it. */}
+      {/* One list per author, because in a shared list a yes would seem to answer the other's text above it. */}
       {[...Map.groupBy(uncertified, ({ author }) => author)].map(([author, own]) => (
         <section key={author}>
           <h3>Only announced by {userOf(author)}</h3>
@@ -45,22 +52,25 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
   );
 }
 
-/** A retired device does not come back. If only such devices are missing, the page names them, but not as a wait. */
+/**
+ * Says who the witness is waiting for. A retired device never returns, so if only retired devices are missing, it names
+ * them without suggesting that the wait will end.
+ */
 function Awaited({ awaited, states = [], userOf }) {
   const inUse = awaited.members.filter((one) => !states.some(({ agent, state }) => agent === one && state === "retired"));
-  const step = AWAITED[awaited.for] ?? "to answer";
-  const since = awaited.since && `, since ${timeText(awaited.since)}`;
-  const reason = awaited.for === "proposal" && " Only its author's browser can do that, when it is online again.";
-  if (inUse.length > 0) return <mark>The witness waits for {inUse.map(userOf).join(" and ")} {step}{since}.{reason}</mark>;
-  return <mark>The device of {awaited.members.map(userOf).join(" and ")} was retired, and has failed {step}{since}. That is final.</mark>;
+  const step = AWAITED[awaited.for] ?? "to respond";
+  const since = awaited.since && ` since ${timeText(awaited.since)}`;
+  const reason = awaited.for === "proposal" && " Only the author's browser can do that, once it is back online.";
+  if (inUse.length > 0) return <mark>The witness has been waiting for {inUse.map(userOf).join(" and ")} {step}{since}.{reason}</mark>;
+  return <mark>The device of {awaited.members.map(userOf).join(" and ")} was retired, and has failed {step}{since}. This is final.</mark>;
 }
 
 function Card({ title, post: { receivedAt, seenAt, device = "ok" }, children }) {
-  const time = receivedAt ? timeText(receivedAt) : seenAt ? `by ${timeText(seenAt)}` : "at a time that is not noted yet. Reload to see all notes.";
+  const time = receivedAt ? timeText(receivedAt) : seenAt ? `by ${timeText(seenAt)}` : "at a time that has not been recorded yet. Reload the page to see it.";
   return (
     <li className="card">
       <header><b>{device === "ok" ? title : `${title}'s ${device} device`}</b> <span>Received {time}</span></header>
-      {device !== "ok" && <mark>The device was already {device}, so somebody else may have written this.</mark>}
+      {device !== "ok" && <mark>The device was already {device}, so someone else may have written this.</mark>}
       {children}
     </li>
   );
@@ -74,18 +84,18 @@ function Message({ repliesTo, parts, marks, isRetired }) {
       {marks.map(({ kind, isWarning, text }) =>
         isWarning ? <mark key={text} data-kind={kind}>{text}</mark> : <p key={text} className="note" data-kind={kind}>Note: {text}</p>,
       )}
-      {isRetired && <mark data-kind="retired">Its device is retired or suspended now.</mark>}
+      {isRetired && <mark data-kind="retired">The author's device is now retired or suspended.</mark>}
     </>
   );
 }
 
-/** In one element, a hostile text can cost the browser seconds of layout. */
+/** Splits text into blocks, because a malicious text could take seconds to lay out in a single element. */
 function Text({ kind, text }) {
   const dir = kind === "text" ? "auto" : "ltr";
   return <p className="text" data-kind={kind} dir={dir}>{textBlocks(text).map((block, index) => <span key={index}>{block}</span>)}</p>;
 }
 
-/** What a post shows without the posts around it. So of its marks, only the disguises count. */
+/** Prepares a post for display without the posts around it, so only its `disguise` marks are meaningful. */
 const displayAlone = (post) => withDisplay([post], new Set())[0];
 
 function Announced({ note, user, closedAt }) {
@@ -94,9 +104,9 @@ function Announced({ note, user, closedAt }) {
   return (
     <Card title={user} post={post}>
       <Message parts={parts} marks={marks.some(({ kind }) => kind === DISGUISE.kind) ? [DISGUISE] : []} />
-      {!note.json && <mark>The witness has not kept this text, because {user} had replaced too many.</mark>}
-      {note.replacedBy && <mark>Its author replaced it with message {note.replacedBy}.</mark>}
-      <mark>Not certified: it has no place in the order, so do not read it as an answer to anything above.</mark>
+      {!note.json && <mark>The witness did not keep this text, because {user} had already replaced too many texts.</mark>}
+      {note.replacedBy && <mark>The author replaced this with message {note.replacedBy}.</mark>}
+      <mark>Not certified: this has no place in the order of posts, so do not read it as an answer to anything above.</mark>
       <Times post={post} closedAt={closedAt} />
     </Card>
   );
@@ -108,11 +118,11 @@ function Times({ post, closedAt }) {
   return (
     <>
       {receivedAt - claimedAt > GAP_MS_MAX && (
-        <mark>Its author dates it earlier: {timeText(claimedAt)}. That date is false, or the author was offline.</mark>
+        <mark>The author claims an earlier date: {timeText(claimedAt)}. Either that date is false, or the author was offline.</mark>
       )}
-      {isCertifiedLate && <mark>It was certified only on {timeText(certifiedAt)}. Either person can cause such a delay.</mark>}
-      {isReturn && <mark>With this post, its author returned to this conversation from another one.</mark>}
-      {(certifiedAt ?? receivedAt) > closedAt && <mark>It {receivedAt > closedAt ? "came" : "was certified"} after the deal was closed.</mark>}
+      {isCertifiedLate && <mark>This was not certified until {timeText(certifiedAt)}. Either person can cause such a delay.</mark>}
+      {isReturn && <mark>With this post, the author returned to this conversation from another one.</mark>}
+      {(certifiedAt ?? receivedAt) > closedAt && <mark>This {receivedAt > closedAt ? "arrived" : "was certified"} after the deal was closed.</mark>}
     </>
   );
 }
@@ -128,9 +138,9 @@ function Receipt({ reader, readerHasIt, readerHadItAt, silence }) {
         </mark>
       )}
       {readerHasIt ? (
-        <small>The browser of {reader} {readerHadItAt ? `had it by ${timeText(readerHadItAt)}` : "has it by now"}, as a signature shows.</small>
+        <small>A signature shows that {reader}'s browser {readerHadItAt ? `had this by ${timeText(readerHadItAt)}` : "has received this"}.</small>
       ) : (
-        <small className="open">Nothing shows yet that the browser of {reader} got it.</small>
+        <small className="open">There is no evidence yet that {reader}'s browser received this.</small>
       )}
     </>
   );

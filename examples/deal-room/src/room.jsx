@@ -1,4 +1,4 @@
-// A person's page of a deal: the current conversation, and under it the others. The witness says which is which.
+// A user's page for a deal, with the current conversation above the others. The witness decides which one is current.
 import { addressWith, deviceOf } from "@conclave/client/app";
 import { Chat, useConnection, useConversations, useEndpoint } from "@conclave/client/react";
 import { useCallback, useEffect, useEffectEvent, useState } from "react";
@@ -8,12 +8,15 @@ const WORDS = {
   party: (party) => (party.startsWith("agent:deal-") ? `Witness ${party.at(-1).toUpperCase()}` : party.replace(/^\w+:/, "")),
 };
 
-const titleOf = ({ begunAt }) => `The conversation from ${timeText(begunAt)}`;
+const titleOf = ({ begunAt }) => `Conversation started on ${timeText(begunAt)}`;
 
 /** The witness may certify a post a moment after this browser. */
 const WITNESS_LAG_MS = 2_000;
 
-/** Asks for the deal again after each post, because a post can begin a new conversation. A visit also spares this person a mail. */
+/**
+ * Loads the deal, and reloads it after each post because a post can start a new conversation. Each load also counts as
+ * a visit, so that this user is not sent an email.
+ */
 function useDeal(id) {
   const [state, setState] = useState({});
   const { conversations } = useConversations();
@@ -38,7 +41,8 @@ function useDeal(id) {
 
 export function Room({ id, user }) {
   const { deal, error: dealError } = useDeal(id);
-  // The group that this person has chosen since the deal last moved. Its next certified post makes it the current one.
+  // The group that this user has chosen since the deal last moved. It becomes the current conversation when its next
+  // post is certified.
   const [draft, setDraft] = useState();
   const endpoint = useEndpoint();
   const error = useConnection().error ?? dealError;
@@ -50,17 +54,20 @@ export function Room({ id, user }) {
   const isHere = ({ devices }) => devices.includes(endpoint.address);
   const current = deal.conversations.find(({ address }) => address === deal.current);
   const isElsewhere = isOpen && !(current && isHere(current));
-  // Conversations whose first post still lacks a signature.
+  // Conversations whose first post is still waiting for a signature.
   const waiting = deal.conversations.filter((one) => one !== current && !one.hasCertified && one.begunAt > deal.movedAt);
   const isBegunHere = (one) => one.begunBy === user && isHere(one);
   const chosen = draft?.movedAt === deal.movedAt ? draft : undefined;
   const shown = isOpen ? (chosen ?? waiting.findLast(isBegunHere) ?? (isElsewhere ? undefined : current)) : undefined;
-  // Her own posts stay in sight, also where none was certified.
+  // Keep the user's own posts visible, even in conversations where none was certified.
   const rest = deal.conversations.filter((one) => one.address !== shown?.address && (one === current || one.hasCertified || isBegunHere(one)));
   const hasEnded = (one) => one !== current || !isOpen;
   const choose = (address) => setDraft({ address, movedAt: deal.movedAt });
 
-  /** The other person has not moved, so she keeps her device while it can sign. Otherwise the Registry names her latest one. */
+  /**
+   * Continues the deal in this browser. The other user has not moved, so their device is kept if it can still sign.
+   * Otherwise, the Registry supplies the one they used last.
+   */
   async function moveHere() {
     const kept = deal.devices?.[deal.users.indexOf(other)];
     const device = kept && (await deviceOf(endpoint, kept, { maxAgeMs: 0 }));
@@ -75,7 +82,7 @@ export function Room({ id, user }) {
       {alert}
       {!isOpen && <p className="card">Support has closed this deal.</p>}
       {isOpen && waiting.some(({ begunBy }) => begunBy === other) && (
-        <p className="card">{other} has asked for a new conversation. It begins once you have both been online.</p>
+        <p className="card">{other} has asked for a new conversation. It will start once you have both been online.</p>
       )}
       {shown && <Chat key={shown.address} address={shown.address} words={WORDS} onSelect={choose} />}
       {shown?.devices && <Contact key={`contact ${shown.address}`} {...shown} other={other} />}
@@ -87,11 +94,11 @@ export function Room({ id, user }) {
           ) : (
             <div className="card">
               <h2>{titleOf(one)}</h2>
-              <p>{hasEnded(one) ? "This conversation has ended. It was in another browser." : "Its messages go to another browser of yours."}</p>
+              <p>{hasEnded(one) ? "This conversation has ended. It took place in another browser." : "Its messages go to one of your other browsers."}</p>
               {isOpen && one.hasCertified && <a href={`/api/deals/${id}/exports/${deal.conversations.indexOf(one) + 1}`}>Save the witness's copy</a>}
             </div>
           )}
-          {/* A post here needs no signature of the other person, who could refuse a new conversation. */}
+          {/* Posting here does not need the other user's signature, whereas they could refuse a new conversation. */}
           {isElsewhere && isHere(one) && <p className="actions"><button onClick={() => choose(one.address)}>Write here again</button></p>}
         </section>
       ))}
@@ -99,23 +106,23 @@ export function Room({ id, user }) {
   );
 }
 
-/** The first conversation needs no question. A later one will end the one before it. */
+/** Offers to continue in this browser, which ends the previous conversation. The first one starts without asking. */
 function MoveHere({ isFirst, other, moveHere }) {
   const [error, setError] = useState();
   const move = () => void moveHere().catch(setError);
   const moveUnasked = useEffectEvent(move);
   useEffect(() => (isFirst ? moveUnasked() : undefined), [isFirst]);
   if (isFirst && !error) return <p>Loading…</p>;
-  const problem = error?.code === "unknown-agent" ? `${other} has got a mail, and must open the deal once.` : error?.message;
+  const problem = error?.code === "unknown-agent" ? `${other} has been sent an email, and must open the deal once before you can write.` : error?.message;
   return (
     <div className="card">
-      <p>{problem ?? "The conversation is in another browser, or this one was cleared. If you write here, that conversation ends."}</p>
+      <p>{problem ?? "The conversation is in another browser, or this browser's data was cleared. If you write here, that conversation will end."}</p>
       <button onClick={move}>{error ? "Try again" : "Continue here"}</button>
     </div>
   );
 }
 
-/** Accepts a conversation whose members the witness has checked, and lets this person block the other. */
+/** Accepts a conversation whose members the witness has checked, and lets this user block the other. */
 function Contact({ address, devices, other }) {
   const endpoint = useEndpoint();
   const otherDevice = devices.find((device) => device !== endpoint.address);
@@ -132,7 +139,7 @@ function Contact({ address, devices, other }) {
     <>
       <p className="actions">
         <button onClick={toggle}>{isBlocked ? "Unblock" : "Block"}</button>
-        {isBlocked && <span>You have blocked {other}. This conversation goes on, but no new one can begin.</span>}
+        {isBlocked && <span>You have blocked {other}. This conversation continues, but a new one cannot be started.</span>}
       </p>
       {error && <p role="alert">{error.message}</p>}
     </>

@@ -1,15 +1,15 @@
-// Support's page of a deal: all its conversations as the first witness has them. It needs no endpoint.
+// The support page for a deal, which shows every conversation as the first witness recorded it. It needs no endpoint.
 import { checkExport } from "@conclave/client/verify";
 import { useCallback, useEffect, useState } from "react";
 import { api, timeText } from "./api.js";
 import { Posts } from "./posts.jsx";
 
-/** Reads one conversation after the other, because the witness has each export in its memory. */
+/** Reads the conversations one at a time, because the witness holds each export in memory. */
 async function readRecord(id) {
   const deal = await api("GET", `deals/${id}/record`);
   for (const [index, conversation] of deal.conversations.entries()) {
     try {
-      // The notes come first. They drop a text when it is certified, and the file must then have it.
+      // Read the notes first. A text is dropped from them once it is certified, so the file must be at least as new.
       Object.assign(conversation, await api("GET", `deals/${id}/notes/${index + 1}`));
       if (conversation.hasFile) conversation.report = await checkExport(await api("GET", `deals/${id}/files/${index + 1}`));
     } catch (error) {
@@ -26,17 +26,17 @@ export function Support({ id }) {
   useEffect(() => void load(), [load]);
   if (!deal) return error ? <p role="alert">{error.message}</p> : <p>Loading…</p>;
 
-  const close = () => confirm("Close the deal for both?") && api("POST", `deals/${id}/close`).then(load, fail);
+  const close = () => confirm("Close the deal for both people?") && api("POST", `deals/${id}/close`).then(load, fail);
   const grant = (number) => api("POST", `deals/${id}/quotas/${number}`).then(load, fail);
-  const erase = () => confirm("Delete the record for ever?") && api("DELETE", `deals/${id}`).then(load, fail);
+  const erase = () => confirm("Permanently delete this record?") && api("DELETE", `deals/${id}`).then(load, fail);
   return (
     <>
       <h1>Record: {deal.title}</h1>
       <p>
-        A deal of {deal.users.join(" and ")}. All times are our servers', unless an author is named.
-        {deal.closedAt && ` It was closed on ${timeText(deal.closedAt)}.`}
+        A deal between {deal.users.join(" and ")}. All times come from our servers, unless they are attributed to an author.
+        {deal.closedAt && ` The deal was closed on ${timeText(deal.closedAt)}.`}
       </p>
-      {deal.conversations.length === 0 && <p className="card">Nobody has written yet.</p>}
+      {deal.conversations.length === 0 && <p className="card">No one has written yet.</p>}
       {deal.conversations.map((one, index) => <Conversation key={one.address} deal={deal} index={index} grant={grant} />)}
       <p className="actions">
         {!deal.closedAt && <button onClick={close}>Close the deal</button>}
@@ -55,13 +55,13 @@ function Conversation({ deal, index, grant }) {
     <section aria-label={`Conversation ${index + 1}`}>
       <h2>Conversation {index + 1} of {deal.conversations.length}{hasFile === false ? ", nothing certified" : hasEnded && ", ended"}</h2>
       <p>
-        {begunBy} began it on {timeText(begunAt)}.
-        {/* The person who begins a conversation can name any browser of the other, also one that is long gone. */}
+        {begunBy} started it on {timeText(begunAt)}.
+        {/* Whoever starts a conversation can pick any of the other user's browsers, even one that is long gone. */}
         {changed.map((user) => (
           <mark key={user}>
             {user === begunBy
-              ? `${user} used another browser than the deal had before, or a cleared one.`
-              : `${begunBy} wrote to another browser of ${user} than the deal had before.`}
+              ? `${user} switched to a different browser, or cleared the previous one.`
+              : `${begunBy} wrote to ${user} on a different browser from the one previously used for this deal.`}
           </mark>
         ))}
       </p>
@@ -72,7 +72,7 @@ function Conversation({ deal, index, grant }) {
       )}
       {stops.map(({ device, at, endedAt }) => (
         <mark key={at}>
-          {userOf(device)} used up a quota on {timeText(at)}. The witness then read nobody's posts
+          {userOf(device)} used up a quota on {timeText(at)}. The witness then stopped reading all posts in this conversation
           {endedAt && ` until ${timeText(endedAt)}`}.
         </mark>
       ))}

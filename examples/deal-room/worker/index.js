@@ -1,4 +1,4 @@
-// The routes of the deal room. Its two people can read a deal, and only support can change it.
+// The deal room's routes. A deal's two users can read it, but only support staff can change it.
 import { routeConclave } from "conclave/worker";
 import { isSupport, parseUser, sendMail, userOf } from "./stand_ins.js";
 import { witnessNames } from "./witness.js";
@@ -9,21 +9,21 @@ export { Witness } from "./witness.js";
 const status = (code) => new Response(null, { status: code });
 const witnessesOf = (env, id) => witnessNames(id).map((name) => env.Witness.getByName(name));
 
-// Expected: a body that is no JSON. Its route then finds no field, and refuses it.
+// Expected: the body is not valid JSON. The route then rejects the request because its fields are missing.
 const bodyOf = async (request) => (await request.json().catch(() => undefined)) ?? {};
 
-/** A real app opens a deal when somebody orders, because each costs two objects and a mail. */
+/** Opens a deal. A real app should do this only for an order, because each deal costs two objects and an email. */
 async function openDeal(env, user, { title, partner }) {
   const other = parseUser(partner);
   if (other === undefined || other === user || [user, other].some(isSupport)) return status(400);
   if (typeof title !== "string" || title === "" || title.length > 100) return status(400);
   const id = crypto.getRandomValues(new Uint8Array(12)).toHex();
-  // A real app first stores the id with both users in its own database. Nothing else lists the deals.
+  // A real app must first store the id and both users in its own database, because nothing else lists the deals.
   const witnesses = witnessesOf(env, id);
   try {
     for (const witness of witnesses) await witness.begin({ id, title, users: [user, other] });
   } catch (error) {
-    // A witness that has started would wake each day for ever.
+    // Clean up, because a witness that has already started would otherwise wake every day indefinitely.
     await Promise.all(witnesses.map((witness) => witness.erase()));
     throw error;
   }
@@ -34,7 +34,7 @@ async function openDeal(env, user, { title, partner }) {
 async function routeDeal(request, user, witnesses, path) {
   const route = `${request.method} ${path}`;
   const onBoth = (call) => Promise.all(witnesses.map(call)).then(() => status(204));
-  // This comes first, so that support can repeat a deletion that has failed halfway.
+  // Handle deletion first, so that support staff can retry one that failed halfway.
   if (route === "DELETE /" && isSupport(user)) return onBoth((witness) => witness.erase());
 
   const [first] = witnesses;
@@ -43,7 +43,7 @@ async function routeDeal(request, user, witnesses, path) {
   const isOpen = deal.closedAt === undefined;
   const conversationAt = (start) => deal.conversations.find((_, index) => route === `${start}/${index + 1}`);
   const exported = conversationAt("GET /exports");
-  // An export wakes the witness, so only support gets one of a closed deal.
+  // Exporting wakes the witness, so only support staff can export a closed deal.
   if (exported && (isOpen || isSupport(user))) {
     const name = `deal-${deal.id}-${path.split("/").at(-1)}.jsonl`;
     const options = { confirm: true, headers: { "content-disposition": `attachment; filename="${name}"` } };
@@ -56,7 +56,7 @@ async function routeDeal(request, user, witnesses, path) {
     if (route === "GET /record") return Response.json(deal);
     const noted = conversationAt("GET /notes");
     if (noted) return Response.json(await first.notes(noted.address));
-    // Support's page does not wait for an absent member to confirm the end.
+    // The support page does not wait for an absent member to confirm that the export is complete.
     const shown = conversationAt("GET /files");
     if (shown) return first.transcript(shown.address, { confirm: false });
     if (route === "POST /close") return onBoth((witness) => witness.close());
@@ -76,7 +76,7 @@ export default {
     const { origin, pathname } = new URL(request.url);
     if (pathname === "/api/me") return Response.json({ user, isSupport: isSupport(user) });
     if (user === undefined) return status(401);
-    // A request from another site's page could carry the cookie.
+    // Reject cross-origin requests, because they could carry the user's cookie.
     if ((request.headers.get("origin") ?? origin) !== origin) return status(403);
     if (pathname === "/api/deals" && request.method === "POST") return openDeal(env, user, await bodyOf(request));
     const [, id, path = "/"] = /^\/api\/deals\/([0-9a-f]{24})(\/.+)?$/.exec(pathname) ?? [];

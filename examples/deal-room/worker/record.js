@@ -1,11 +1,12 @@
-// What a witness notes about a deal, beside the histories that its agent keeps. It uses only the storage and the times that it is given.
+// What a witness records about a deal, in addition to the histories that its agent keeps. The storage and the current
+// time are passed in, so this file has no other dependencies.
 
-/** One person must not fill a witness with conversations, or use up the other's share of them. */
+/** A per-user limit, so that one user cannot flood a witness with conversations or use up the other user's share. */
 const CONVERSATIONS_PER_USER_MAX = 20;
 
 /**
- * The characters of uncertified texts that one author may leave in one conversation. The agent limits only those that still wait, to half
- * of this. So only an author who replaces his texts can use it up.
+ * How many characters of uncertified text are kept per author and conversation. The agent already limits pending texts
+ * to half of this, so only an author who replaces texts can reach it.
  */
 export const ANNOUNCED_LENGTH_MAX = 2 ** 21;
 
@@ -16,13 +17,15 @@ function moveTo(deal, { address, devices }, now) {
 }
 
 /**
- * Its storage has:
+ * The record of one deal, stored under these keys:
  *
- * - `deal`: the id, the title, the two users, the conversations, the address of the `current` one, and since when it is that
- *   (`movedAt`). Its `devices` are those of the current conversation, unless a user has last written from another one;
- * - `note/ADDRESS/HASH`: a post's times, and whether its `device` counted. Until the history has the post, also its content as `json`;
- * - `announced/ADDRESS/AUTHOR`: the total length of that author's `json`;
- * - `count`: how many notes there are. It gives each its `order`, because several posts can have one time.
+ * - `deal`: the id, the title, the two users, the conversations, the address of the `current` one, and when it became
+ *   current (`movedAt`). `devices` holds the current conversation's devices, unless a user has since written from
+ *   another device.
+ * - `note/ADDRESS/HASH`: a post's times, and the status of its author's `device`. Until the post is in the history, the
+ *   note also holds its content as `json`.
+ * - `announced/ADDRESS/AUTHOR`: the total length of that author's `json`.
+ * - `count`: the number of notes. It provides each note's `order`, because several posts can share a timestamp.
  */
 export class DealRecord {
   #kv;
@@ -31,7 +34,7 @@ export class DealRecord {
     this.#kv = kv;
   }
 
-  /** `undefined` once the deal is deleted. */
+  /** The deal, or `undefined` once it has been deleted. */
   get deal() {
     return this.#kv.get("deal");
   }
@@ -44,12 +47,15 @@ export class DealRecord {
     if (this.deal) this.#kv.put("deal", { closedAt: now, ...this.deal });
   }
 
-  /** Only marks the deal as deleted. The witness then deletes its whole storage. */
+  /** Marks the deal as deleted. The witness then deletes the rest of its storage. */
   delete() {
     this.#kv.delete("deal");
   }
 
-  /** Admits only a group of the two witnesses and one device of each user. An invitation alone ends no conversation. */
+  /**
+   * Admits a group only if it consists of the two witnesses and one device per user. An invitation alone never ends a
+   * conversation.
+   */
   admit({ address, from, members, devices }, now) {
     const { deal } = this;
     if (deal === undefined || deal.closedAt !== undefined) return false;
@@ -60,14 +66,17 @@ export class DealRecord {
     if (deal.conversations.filter((one) => one.begunBy === begunBy).length >= CONVERSATIONS_PER_USER_MAX) return false;
     if (deal.current === undefined) moveTo(deal, { address, devices }, now);
     const changed = deal.users.filter((_, index) => devices[index] !== deal.devices[index]);
-    // An invitation speaks only for its sender's device.
+    // An invitation only shows which device its sender is using.
     deal.devices[side] = from;
     deal.conversations.push({ address, devices, changed, begunBy, begunAt: now, hasCertified: false, stops: [] });
     this.#kv.put("deal", deal);
     return true;
   }
 
-  /** Notes a post, and returns its note. The key is the hash, so an announced text stays when its author replaces it. */
+  /**
+   * Records a post and returns its note. Notes are keyed by hash, so an announced text is kept even if its author
+   * replaces it.
+   */
   onPost(post, isCertified, now) {
     const { address, author, postId, hash, signedBy = [], storedBy = [] } = post;
     const known = this.#kv.get(`note/${address}/${hash}`);
@@ -75,13 +84,14 @@ export class DealRecord {
     const note = { author, postId, hash, seenAt: known?.seenAt ?? now, order: known?.order ?? this.#nextOrder() };
     if (isCertified) {
       note.certifiedAt = now;
-      // A member that returns can add its signature to the history later, so only these are known to be from this time.
+      // A returning member can add its signature to the history later, so only these signatures are known to date from
+      // now.
       note.firstSigners = [...new Set([author, ...signedBy, ...storedBy])];
       if (known?.json) this.#charge(post, -known.json.length);
-      // A quota that has grown while the agent slept causes no event.
+      // There is no event for a quota that was raised while the agent was asleep.
       this.onQuota({ address, usedUpBy: null }, now);
     } else {
-      // Parsed, deeply nested data takes twenty times the memory of its text.
+      // Store the content as text, because deeply nested data takes twenty times as much memory once parsed.
       const json = JSON.stringify(post.content);
       if (this.#charge(post, json.length)) note.json = json;
     }
@@ -95,7 +105,7 @@ export class DealRecord {
     return count;
   }
 
-  /** Returns whether the author had room. */
+  /** Adds `length` to the author's total. Returns `false`, and changes nothing, if that would exceed the limit. */
   #charge({ address, author }, length) {
     const total = (this.#kv.get(`announced/${address}/${author}`) ?? 0) + length;
     if (total > ANNOUNCED_LENGTH_MAX) return false;
@@ -104,9 +114,12 @@ export class DealRecord {
   }
 
   /**
-   * Takes a note of `onPost`, and the `device` of `judgePost` for each of the conversation's two devices. A certified post makes its
-   * conversation the current one, unless one of them is retired or suspended: a thief must not end the owner's conversation.
-   * Nor does a post that has waited since before the last move: it is certified whenever somebody opens an old browser.
+   * Updates a note from `onPost` with `checks`, the `device` that `judgePost` returned for each of the conversation's
+   * two devices.
+   *
+   * A certified post makes its conversation the current one, with two exceptions. If either device is retired or
+   * suspended, a thief could otherwise end the owner's conversation. And a post that has been pending since before the
+   * last move proves nothing, because it is certified whenever someone opens an old browser.
    */
   onJudged(address, { hash, certifiedAt }, checks) {
     const { deal } = this;
@@ -116,11 +129,12 @@ export class DealRecord {
     const side = conversation.devices.indexOf(note.author);
     note.device = checks[side];
     if (certifiedAt !== undefined) {
-      // Lookups can end in another order than they began.
+      // Lookups can complete out of order.
       if (checks.every((check) => check === "ok") && certifiedAt >= deal.lastPostAt && note.seenAt >= deal.movedAt) {
         note.isReturn = conversation.hasCertified && address !== deal.current;
         deal.devices[side] = note.author;
-        // Only a first post needs the other person's signature. A return says nothing about her device.
+        // Only a first post needs the other user's signature, so returning to an old conversation says nothing about
+        // which device they use.
         const devices = note.isReturn ? deal.devices : conversation.devices;
         if (address !== deal.current) moveTo(deal, { address, devices }, certifiedAt);
         deal.lastPostAt = certifiedAt;
@@ -131,7 +145,10 @@ export class DealRecord {
     this.#kv.put(`note/${address}/${hash}`, note);
   }
 
-  /** Notes when a used-up quota has stopped a conversation, and when it went on. The agent repeats this event at each wake. */
+  /**
+   * Records when an exhausted quota stopped a conversation, and when it resumed. The agent repeats this event every
+   * time it wakes.
+   */
   onQuota({ address, usedUpBy }, now) {
     const { deal } = this;
     const stops = deal.conversations.find((one) => one.address === address)?.stops ?? [];

@@ -1,10 +1,10 @@
-// Replace this file with your app's login and mail. The login believes any address, and mails go to the log.
+// Replace this file with your app's login and email. This login accepts any address, and emails are only logged.
 import { env } from "cloudflare:workers";
 
-// No deploy uploads .dev.vars.
-if (env.STAND_IN_LOGIN !== "local") throw new Error("Replace the login, or put STAND_IN_LOGIN=local into .dev.vars.");
+// .dev.vars is never deployed, so this login cannot be deployed by accident.
+if (env.STAND_IN_LOGIN !== "local") throw new Error("Replace the login, or add STAND_IN_LOGIN=local to .dev.vars.");
 
-/** A user's id is her mail address. Returns `undefined` for any other value. */
+/** Parses a user id, which is an email address. Returns `undefined` for any other value. */
 export const parseUser = (text) =>
   typeof text === "string" && /^[\w.-]{1,64}@[\w.-]{1,64}$/.test(text) ? text.toLowerCase() : undefined;
 

@@ -1,38 +1,43 @@
-// A witness is a member that is always there. Each deal has two, so a post has its three signatures while one person is away.
-// Both keep the same record. The app reads the first one's, and only that one sends mails.
+// A witness is a member that is always available. Each deal has two, so a post can get its three signatures while one
+// user is away. Both keep the same record, but the app reads only the first witness's, and only that one sends emails.
 import { judgePost } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { DealRecord } from "./record.js";
 import { sendMail } from "./stand_ins.js";
 
-/** An open page reports a visit within this time after a post, and its user then needs no mail. */
+/** How long to wait before sending an email. An open page reports a visit within this time, so its user needs none. */
 const MAIL_DELAY_MS = 5_000;
 
-/** How long a person's download may keep a file in memory. */
+/** How long a user's download may keep a file in memory. */
 const DOWNLOAD_MS_MAX = 120_000;
 
 export const witnessNames = (id) => [`deal-${id}-a`, `deal-${id}-b`];
 
-/** Returns a function that runs one task at a time, in the order of its calls. It keeps no task's result. */
+/**
+ * Returns a function that runs tasks one at a time, in the order they were queued. It does not retain their results.
+ */
 function serialQueue() {
   let idle = Promise.resolve();
   return (task) => {
     const result = idle.then(task);
-    // Expected: a failed task, whose own caller gets the error.
+    // Expected: a task failed, and its caller receives the error.
     idle = Promise.allSettled([result]).then(() => undefined);
     return result;
   };
 }
 
-/** Beside the record, its storage has the time of each user's latest visit and mail: `visit/USER` and `mail/USER`. */
+/**
+ * A deal's witness. Besides the record, it stores the times of each user's latest visit and email, under `visit/USER`
+ * and `mail/USER`.
+ */
 export class Witness extends AgentObject {
   #kv = this.ctx.storage.kv;
   #record = new DealRecord(this.#kv);
-  /** Each attempt must know whether the one before has sent a mail. */
+  /** Serialises emails, because each attempt must know whether the previous one sent an email. */
   #queueMail = serialQueue();
-  /** Making a file takes about three times its size in memory. */
+  /** Serialises exports, because building a file takes about three times its size in memory. */
   #queueExport = serialQueue();
-  /** The users whose download is running. */
+  /** The users who have a download in progress. */
   #downloading = new Set();
 
   async begin({ id, title, users }) {
@@ -41,7 +46,7 @@ export class Witness extends AgentObject {
     await this.start();
   }
 
-  /** Does not wake the agent. */
+  /** Returns the deal without waking the agent. */
   deal() {
     return this.#record.deal;
   }
@@ -50,7 +55,7 @@ export class Witness extends AgentObject {
     if (this.deal()) this.#kv.put(`visit/${user}`, Date.now());
   }
 
-  /** Gives another quota to each person who has used one up. */
+  /** Grants another quota to each user who has used theirs up. */
   grantQuota(address) {
     return this.use((endpoint) => endpoint.accept(address));
   }
@@ -66,12 +71,15 @@ export class Witness extends AgentObject {
     await this.ctx.storage.deleteAll();
   }
 
-  /** What a conversation's export lacks: the times, the texts that were only announced, and who is awaited. */
+  /**
+   * Returns what a conversation's export does not include: the times, the texts that were announced but not certified,
+   * and the members that it is waiting for.
+   */
   notes(address) {
     return this.use(async (endpoint) => {
       const awaited = await endpoint.awaited(address);
       const notes = this.#record.notesOf(address);
-      // The backend's times, because a flood can make a witness read a post minutes later.
+      // Use the backend's times, because a flood can make a witness read a post minutes late.
       const times = await endpoint.receivedAt(
         address,
         notes.map(({ hash }) => hash),
@@ -85,39 +93,49 @@ export class Witness extends AgentObject {
     });
   }
 
-  /** Answers with the signed file of one conversation, which anybody can check. With `confirm`, it asks the members to sign its end. */
+  /**
+   * Responds with a conversation's signed export, which anyone can check. With `confirm`, it asks the members to
+   * confirm that the export is complete.
+   */
   async transcript(address, { confirm, headers }) {
     const makeFile = () => this.use((endpoint) => endpoint.export(address, { confirm, within: 3_000 }));
     return new Response(await this.#queueExport(makeFile), { headers });
   }
 
-  /** The same for the two people. Each gets one file at a time, because it is in memory until it has been read. */
+  /**
+   * Like `transcript`, but for the deal's two users. Each can download one file at a time, because the file stays in
+   * memory until it has been read.
+   */
   async download(user, address, options) {
-    if (this.#downloading.has(user)) return new Response("Your last download is still running.", { status: 429 });
+    if (this.#downloading.has(user))
+      return new Response("Your previous download is still in progress.", { status: 429 });
     this.#downloading.add(user);
     const { readable, writable } = new TransformStream();
     const file = this.transcript(address, options);
     const sending = file.then(({ body }) => body.pipeTo(writable, { signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) }));
-    // Expected: a failed export or a broken download, which the caller sees.
+    // Expected: the export failed or the download was interrupted, which the caller sees.
     void Promise.allSettled([sending]).then(() => this.#downloading.delete(user));
     return new Response(readable, await file);
   }
 
   /** Runs whenever the agent wakes. */
   options(name) {
-    // A call that races with `erase` must not make a new agent.
-    if (!this.deal()) throw new Error("the deal is deleted");
+    // A call that races with `erase` must not create a new agent.
+    if (!this.deal()) throw new Error("the deal has been deleted");
     // Expected: the agent fails to open, which `onError` reports.
     this.use((endpoint) => void this.#watch(endpoint)).catch(() => undefined);
     return { name, accept: (invitation) => this.#admit(invitation) };
   }
 
-  /** Gets each certified post of a device that counts, and gets it again if a lookup or the mail fails. */
+  /** Receives each certified post from a device in good standing. It is retried if a lookup or the email fails. */
   async onMessage(message) {
     await this.use((endpoint) => this.#take(endpoint, message, true));
   }
 
-  /** A first post is certified only when all four have signed it. The events show it at once. They end when the agent sleeps. */
+  /**
+   * Follows the endpoint's events until the agent sleeps. They report a first post immediately, whereas it is not
+   * certified until all four members have signed it.
+   */
   async #watch(endpoint) {
     for await (const event of endpoint.events()) {
       if (event.kind === "post")
@@ -126,21 +144,21 @@ export class Witness extends AgentObject {
     }
   }
 
-  /** `devicesOf` leaves out a retired or suspended device, so the record refuses a group that has one. */
+  /** `devicesOf` omits retired and suspended devices, so the record rejects any group that includes one. */
   async #admit({ address, from, members, devicesOf }) {
     const users = this.deal()?.users ?? [];
     const devices = await Promise.all(users.map(async (user) => (await devicesOf(`user:${user}`))[0]));
     return this.#record.admit({ address, from, members, devices }, Date.now());
   }
 
-  /** Notes a post, and tells the other person of it. */
+  /** Records a post and notifies the other user. */
   async #take(endpoint, post, isCertified) {
     const deal = this.deal();
     if (deal === undefined) return;
     const { address } = post;
     const { devices } = deal.conversations.find((one) => one.address === address);
     const note = this.#record.onPost(post, isCertified, Date.now());
-    // Events also show the posts of a retired device. A stored answer will not do for a post that could end another conversation.
+    // Events also report posts from retired devices. Bypass the cache if this post could end another conversation.
     const age = isCertified && address !== deal.current ? { maxAgeMs: 0 } : {};
     const checks = await Promise.all(
       devices.map(async (author) => (await judgePost(endpoint, address, { author }, age)).device),
@@ -152,7 +170,7 @@ export class Witness extends AgentObject {
     await this.#queueMail(() => this.#mailIfAway(deal.users[1 - side], note.seenAt));
   }
 
-  /** A person gets one mail until her next visit, however much the other one writes. The mail has no text of a post. */
+  /** Emails a user who is away, at most once until their next visit. The email never includes the text of a post. */
   async #mailIfAway(user, seenAt) {
     const deal = this.deal();
     const visitedAt = this.#kv.get(`visit/${user}`) ?? 0;

@@ -1,4 +1,5 @@
-// An issuer for your own machine: `node issuer.mjs ISSUER APP`, with two origins. Its form believes any name and password.
+// An OpenID Connect issuer for local development. Run `node issuer.mjs ISSUER APP`, where both arguments are origins.
+// Its sign-in form accepts any name and password.
 
 import { generateKeyPairSync } from "node:crypto";
 import Provider from "oidc-provider";
@@ -21,7 +22,7 @@ const provider = new Provider(issuer, {
   clientBasedCORS: (_context, origin) => origin === app,
   issueRefreshToken: () => true,
   features: {
-    // Without a resource, the access token is no JSON Web Token.
+    // Without a resource indicator, the access token would not be a JSON Web Token.
     resourceIndicators: {
       defaultResource: () => `${app}/`,
       useGrantedResource: () => true,

@@ -1,4 +1,4 @@
-//! Holds what docs/capacity.md says about the Sequencer, at an eighth of its size. All times are virtual.
+//! Holds what decision 0004 says about the Sequencer, at an eighth of its size. All times are virtual.
 
 use clap::Parser as _;
 use conclave_sim::backend::load::{Figures, Load};

@@ -46,8 +46,8 @@ impl Addresses {
         }
         if let Some(last) = known.last().filter(|_| !is_confirmed) {
             let message = format!(
-                "this agent was opened at {last}, and never at {address}. Any server can claim to be its deployment. If you know \
-                 that the new address is right, open once with `confirmAddress: true`"
+                "this agent was opened at {last}, but never at {address}. Any server can claim to be its \
+                 deployment. If you trust the new address, open once with `confirmAddress: true`"
             );
             return Err(Failure::new(Code::AddressUnconfirmed, message));
         }

@@ -77,7 +77,7 @@ impl Handle {
             (ChoiceKind::Unblock, Some(card)) => Ok(Choice::Unblock(card)),
             _ => Err(Failure::new(
                 Code::InvalidAddress,
-                "an agent's address is `agent:NAME`",
+                "an agent's address must be `agent:NAME`",
             )),
         }
     }

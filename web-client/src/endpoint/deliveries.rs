@@ -16,7 +16,7 @@ use conclave_conversation::values::{ConversationId, DeliveryToken};
 use conclave_crypto::AgentId;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("messages are already being read: an endpoint has one subscriber")]
+#[error("messages are already being read: an endpoint allows only one subscriber")]
 pub(crate) struct AlreadyListening;
 
 /// Identifies a subscription to deliveries, to distinguish it from earlier ones.

@@ -30,7 +30,7 @@ impl Handle {
         let [name] = destination.others() else {
             return Err(Failure::new(
                 Code::InvalidAddress,
-                "an agent's address is `agent:NAME`",
+                "an agent's address must be `agent:NAME`",
             ));
         };
         let card = if bars {

@@ -172,7 +172,7 @@ impl Handle {
     pub async fn principal(&self, address: String) -> Result<Option<String>, Failure> {
         let name = address
             .strip_prefix("agent:")
-            .ok_or_else(|| Failure::new(Code::InvalidAddress, "an agent's address is `agent:NAME`"))?
+            .ok_or_else(|| Failure::new(Code::InvalidAddress, "an agent's address must be `agent:NAME`"))?
             .parse::<AgentName>()
             .map_err(|error| Failure::new(Code::InvalidAddress, error))?;
         let mut loaded = None;

@@ -165,7 +165,7 @@ async fn read_row(store: &HostStore) -> Result<Option<AgentRow>, Failure> {
         .await?
         .map(|bytes| canonical_json::read_object(&bytes));
     row.transpose()
-        .map_err(|error| corrupt(format!("the stored agent: {error}")))
+        .map_err(|error| corrupt(format!("invalid stored agent: {error}")))
 }
 
 fn key_of(seed: &str) -> Result<AgentKey, Failure> {
@@ -181,13 +181,13 @@ fn require_own(
     user: Option<PrincipalId>,
 ) -> Result<AgentCard, Failure> {
     if card.public_key() != key.public_key() {
-        return Err(Failure::new(Code::WrongStore, "the card is of another key"));
+        return Err(Failure::new(Code::WrongStore, "the card is for another key"));
     }
     if card.user() != user {
-        return Err(Failure::new(Code::WrongStore, "the card is of another user"));
+        return Err(Failure::new(Code::WrongStore, "the card is for another user"));
     }
     if user.is_none() && card.agent_name() != name {
-        return Err(Failure::new(Code::WrongStore, "the card is of another name"));
+        return Err(Failure::new(Code::WrongStore, "the card is for another name"));
     }
     Ok(card)
 }
@@ -223,7 +223,7 @@ async fn register(
     match answer.result {
         Some(Registered::AgentCard(card)) => Ok(card.to_vec()),
         Some(Registered::Refusal(refusal)) => Err(refusal_failure(refusal, &row.agent_name)),
-        None => Err(Failure::new(Code::Unknown, "the Registry's answer is empty")),
+        None => Err(Failure::new(Code::Unknown, "empty Registry response")),
     }
 }
 
@@ -232,8 +232,9 @@ fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
         Ok(Refusal::NameTaken) => Failure::new(
             Code::NameTaken,
             format!(
-                "the name {name} is registered to a key that this store does not have. The key is in another browser, under \
-                 another page origin or `storageName`, or was deleted. Open the agent there, or choose another name"
+                "the name {name} is registered to a key that this store does not have. The key is in another \
+                 browser, under another origin or `storageName`, or was deleted. Open the agent there, or \
+                 choose another name"
             ),
         ),
         Ok(Refusal::NameReserved) => Failure::new(
@@ -246,7 +247,7 @@ fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
         ),
         Ok(Refusal::TokenRequired) => Failure::new(
             Code::NotAdmitted,
-            format!("the name {name} needs its own `admissionToken`, which is missing, wrong or expired"),
+            format!("the `admissionToken` required for the name {name} is missing, invalid or expired"),
         ),
         Ok(Refusal::NameNotClaimed) => Failure::new(
             Code::NotAdmitted,
@@ -260,7 +261,7 @@ fn refusal_failure(refusal: i32, name: &AgentName) -> Failure {
         }
         Ok(Refusal::IdempotencyConflict) => Failure::new(
             Code::IdempotencyConflict,
-            "the Registry holds another request under the same operation",
+            "the Registry has a different request with the same operation id",
         ),
         _ => Failure::new(
             Code::Unknown,

@@ -81,7 +81,7 @@ pub(crate) async fn open(
     let registry_key = options.registry_key();
     let name: AgentName = name
         .parse()
-        .map_err(|error| Failure::new(Code::InvalidOptions, format!("the name \"{name}\": {error}")))?;
+        .map_err(|error| Failure::new(Code::InvalidOptions, format!("invalid name \"{name}\": {error}")))?;
     let user = options.principal_id().and_then(|text| text.parse().ok());
     let claim = Claim { name, user };
     let (store, mut store_lost) = HostStore::open(&options.store(), &observer).await?;
@@ -212,8 +212,8 @@ fn engine_failure(error: &OpenError, migrated_from: Option<u32>) -> Failure {
         Some(from) => Failure::from(StoreFailure::new(
             Code::MigrationFailed,
             format!(
-                "the store does not verify after its migration from layout {from}. `Endpoint.rollBackMigration` puts it back as it \
-                 was, for the release that wrote it"
+                "the store failed verification after migrating from layout {from}. Use \
+                 `Endpoint.rollBackMigration` to restore it for the release that wrote it"
             ),
         ))
         .because(failure),

@@ -70,7 +70,8 @@ impl Pending {
     pub(super) fn fail_all(self, failure: Option<&Failure>) {
         for send in self.sends.into_values() {
             let answer = if send.is_bound {
-                let message = "the endpoint ended before the post was certified; it goes on when the endpoint is opened again";
+                let message =
+                    "the endpoint ended before the post was certified; sending resumes when it is reopened";
                 with_reason(Failure::new(Code::DeliveryPending, message), failure)
             } else {
                 interrupted(failure)
@@ -125,8 +126,9 @@ pub(super) fn send_failure(error: &SendError) -> Failure {
 
 /// Returns the failure for an endpoint that has seen a signature made with its own key by someone else.
 pub(super) fn key_used_elsewhere() -> Failure {
-    let message = "a copy of this store has signed with the agent's key somewhere else. Two copies could sign conflicting posts, \
-                   so this one has stopped for good. Continue with the other copy. If you made none, the key was stolen";
+    let message = "a copy of this store has signed with the agent's key elsewhere. Two copies could sign \
+                   conflicting posts, so this one has stopped permanently. Use the other copy. If you never \
+                   made one, the key was stolen";
     Failure::new(Code::KeyUsedElsewhere, message)
 }
 

@@ -39,7 +39,7 @@ pub(crate) enum RegistryError {
     #[error("a call to the Registry failed: {0}")]
     Call(#[from] CallError),
     /// The card is not the requested one, or is not signed with the pinned key.
-    #[error("the Registry's answer is not to be trusted: {0}")]
+    #[error("untrusted Registry response: {0}")]
     Untrusted(&'static str),
     /// The store failed while reading or writing a pinned card or the key rotations.
     #[error(transparent)]
@@ -93,7 +93,7 @@ impl Registry {
             .map(PublicJwk::public_key)
             .map_err(|_| Failure::new(Code::Unknown, "the Registry's key is malformed"))?;
         if expected.is_some_and(|expected| !names_key(expected, &key)) {
-            return Err(untrusted("the Registry's key is not the given one"));
+            return Err(untrusted("the Registry's key does not match `registryKey`"));
         }
         if !is_pinned {
             store.put_local(Key::new([SIGNER]), jwk).await?;
@@ -154,9 +154,9 @@ impl Registry {
             return Ok(());
         }
         Err(untrusted(
-            "this agent belongs to a deployment with another Registry key: the one at this address was started again without \
-             its data, or is a different one. Check the address. To use this deployment, open with another `storageName`: this \
-             store may have the only copy of its history",
+            "this agent belongs to a deployment with a different Registry key: the one at this address has \
+             lost its data or is another deployment. Check the address. To use this deployment, open with \
+             another `storageName`, because this store may hold the only copy of the agent's history",
         ))
     }
 
@@ -211,7 +211,7 @@ impl Registry {
         }
         let card = self.look_up(By::AgentName(name.to_string())).await?;
         if card.as_ref().is_some_and(|card| card.agent_name() != name) {
-            return Err(RegistryError::Untrusted("it is the card of another name"));
+            return Err(RegistryError::Untrusted("the card is for another name"));
         }
         self.pin(card).await
     }

@@ -97,7 +97,7 @@ impl Connection {
     ) -> Result<Watched, StoreFailure> {
         let (decide, _decision) = decider(move |_| Ok(((), changes)));
         let opened = opened(databases()?.upgrade(name, version, names(&stores), decide)).await?;
-        opened.ok_or_else(|| StoreFailure::new(Code::Closed, "the database is gone again"))
+        opened.ok_or_else(|| StoreFailure::new(Code::Closed, "the database disappeared"))
     }
 
     /// Returns the database version to use for the next upgrade. This number only counts upgrades; the layout
@@ -247,7 +247,7 @@ fn names(tables: &[&'static str]) -> Array {
 }
 
 fn unanswered(_: oneshot::Canceled) -> StoreFailure {
-    StoreFailure::new(Code::Closed, "the database did not answer")
+    StoreFailure::new(Code::Closed, "the database did not respond")
 }
 
 /// Converts a `ConclaveError` thrown by the JavaScript host to a `StoreFailure`.

@@ -33,7 +33,8 @@ impl StoreFailure {
     pub(crate) fn moved() -> Self {
         StoreFailure::new(
             Code::Moved,
-            "this agent has moved. If its file was lost before it arrived, `Endpoint.recreateTransferFile` makes the file again",
+            "this agent has moved. If its transfer file was lost before being imported, call \
+             `Endpoint.recreateTransferFile`",
         )
     }
 

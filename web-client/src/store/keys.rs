@@ -46,7 +46,7 @@ fn part_from_js(part: &JsValue) -> Result<KeyPart, StoreFailure> {
     part.as_f64()
         .and_then(whole_number)
         .map(KeyPart::Number)
-        .ok_or_else(|| corrupt("a part of a key is neither a text nor a whole number"))
+        .ok_or_else(|| corrupt("a key part is neither a string nor an integer"))
 }
 
 /// Converts `number` if it is an integer in the range of a key part.

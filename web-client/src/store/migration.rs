@@ -42,9 +42,9 @@ pub(super) async fn migrate(
         .await
         .map_err(|failure| failed(failure, "Nothing was changed"))?;
     let advice = if has_backups(&watched.0) {
-        "`Endpoint.rollBackMigration` puts the store back as it was, for the release that wrote it"
+        "Use `Endpoint.rollBackMigration` to restore the store for the release that wrote it"
     } else {
-        "Keep the store: the next opening continues where this one stopped"
+        "Keep the store: migration resumes the next time it is opened"
     };
     rewrite_rows(&watched.0, &mut run, observer)
         .await

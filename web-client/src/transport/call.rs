@@ -124,7 +124,7 @@ impl Transport {
         let (bytes, router_instance) = call.response().await?;
         let response = R::Response::decode(bytes.as_slice()).map_err(|error| CallError {
             kind: ErrorKind::Retryable,
-            message: format!("the response does not decode: {error}"),
+            message: format!("failed to decode the response: {error}"),
             router_instance: None,
         })?;
         Ok((response, router_instance))

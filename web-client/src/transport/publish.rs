@@ -142,10 +142,10 @@ pub(crate) fn why_not_accepted(outcome: &SendOutcome) -> Option<&'static str> {
     match outcome {
         SendOutcome::Accepted { .. } => None,
         SendOutcome::RouterRestarted { .. } => Some("the deployment was restored or replaced"),
-        SendOutcome::TransportFailure => Some("no valid receipt has arrived"),
+        SendOutcome::TransportFailure => Some("no valid receipt arrived"),
         SendOutcome::MessageInvalid
         | SendOutcome::IdempotencyConflict
-        | SendOutcome::RetryIdentityUnknown => Some("the deployment has refused it"),
+        | SendOutcome::RetryIdentityUnknown => Some("the deployment rejected it"),
     }
 }
 

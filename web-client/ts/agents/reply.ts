@@ -93,5 +93,8 @@ function checked(reply: unknown): string | Content {
   // receives the apology in that case too.
   if (hasCode(reply, "content-invalid")) throw reply;
   if (typeof reply === "string" || (Array.isArray(reply) && reply.length > 0)) return reply;
-  throw new ConclaveError("content-invalid", "a reply is a string or a list of parts; return nothing to send none");
+  throw new ConclaveError(
+    "content-invalid",
+    "a reply must be a string or a non-empty array of parts; return nothing to send no reply",
+  );
 }

@@ -219,14 +219,14 @@ export class Server {
     // The sender's key has changed, so the name may now belong to someone else, and a handler that trusts names would
     // not notice.
     if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
-      return this.#hold(work, `${sender} is held back, because this name has appeared with two keys`);
+      return this.#hold(work, `messages from ${sender} are held back because that name has appeared with two keys`);
     // An earlier run stored a reply but stopped before acknowledging the message.
     if (await this.#hasReply(work)) return "finish";
 
     const { from, device } = await abortable(this.#judge.check(message.address, message), this.#ending.signal);
     work.from = from;
     if (device === "unaccepted")
-      return this.#hold(work, `${sender} is held back until that device is accepted`, "hold-for-device");
+      return this.#hold(work, `messages from ${sender} are held back until that device is accepted`, "hold-for-device");
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);
       if (refusal !== undefined) return this.#hold(work, refusal);
@@ -283,7 +283,7 @@ export class Server {
       this.#full.add(work.conversation);
       return this.#hold(
         work,
-        `the reply to ${sender} waits until it has answered the earlier posts`,
+        `the reply to ${sender} is held back until it responds to the earlier posts`,
         "hold-for-device",
       );
     }

@@ -56,7 +56,7 @@ export async function addressWith(
 /** Validates a list of user and agent addresses, and returns it without duplicates. */
 function parseParties(members: unknown): Party[] {
   if (!Array.isArray(members))
-    throw new ConclaveError("invalid-address", 'the members are a list, such as `["user:ann"]`');
+    throw new ConclaveError("invalid-address", 'the members must be an array, such as `["user:ann"]`');
   for (const member of members)
     if (!isAgentAddress(member) && userIdOf(member) === undefined)
       throw new ConclaveError("invalid-address", `${quoted(member)} is neither \`user:ID\` nor \`agent:NAME\``);

@@ -32,7 +32,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ConversationsOptions>({ limit: 
 export function conversations(endpoint: Endpoint, options: ConversationsOptions = {}): Live<ConversationsSnapshot> {
   checkOptions(options);
   const { limit = Infinity } = options;
-  if (typeof limit !== "number" || !(limit >= 1)) throw invalidOptions("`limit` is not a number of at least 1");
+  if (typeof limit !== "number" || !(limit >= 1)) throw invalidOptions("`limit` must be a number of at least 1");
   return partsOf(endpoint).views.list(limit);
 }
 

@@ -38,7 +38,7 @@ function maxAgeOf(options: LookupOptions): number {
   checkLookup(options);
   const { maxAgeMs = LIST_AGE_MS_MAX, signal } = options;
   if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0))
-    throw invalidOptions("`maxAgeMs` is not a number of at least 0");
+    throw invalidOptions("`maxAgeMs` must be a non-negative number");
   signal?.throwIfAborted();
   return maxAgeMs;
 }
@@ -47,7 +47,7 @@ function maxAgeOf(options: LookupOptions): number {
 export function checkUser(user: UserAddress | undefined): asserts user is UserAddress {
   if (user === undefined) throw new ConclaveError("no-user", "this endpoint was opened with a `name`, and has no user");
   if (userIdOf(user) === undefined)
-    throw new ConclaveError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
+    throw new ConclaveError("invalid-address", "a user's address must be `user:ID`, with an id of 1 to 256 bytes");
 }
 
 /**

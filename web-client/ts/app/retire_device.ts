@@ -38,7 +38,7 @@ export async function retireDevice(
   checkAgent(agent);
   const { user } = endpoint;
   checkUser(user);
-  if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
+  if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is not a device`);
   const { directory } = partsOf(endpoint);
   await abortable(endpoint.opened, options.signal);
   // The deployment rejects all calls from a retired device, so this device must publish its posts and disable push

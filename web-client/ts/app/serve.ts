@@ -49,9 +49,9 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
   checkOptions(options);
   const { concurrency = 1, timeoutMs = 1, preferred = [], admits = handler, onEvent = handler } = options;
   if (![handler, admits, onEvent].every((one) => typeof one === "function"))
-    throw invalidOptions("the handler, `admits` and `onEvent` are functions");
+    throw invalidOptions("the handler, `admits` and `onEvent` must be functions");
   if (![concurrency, timeoutMs].every((one) => Number.isSafeInteger(one) && one > 0))
-    throw invalidOptions("`concurrency` and `timeoutMs` are positive whole numbers");
-  if (!Array.isArray(preferred)) throw invalidOptions("`preferred` is a list of addresses");
+    throw invalidOptions("`concurrency` and `timeoutMs` must be positive integers");
+  if (!Array.isArray(preferred)) throw invalidOptions("`preferred` must be an array of addresses");
   return new Server(partsOf(endpoint), handler, options).run();
 }

@@ -108,7 +108,7 @@ export class SignOut {
   async #warnAbout(addresses: readonly Address[]): Promise<ConclaveError> {
     const { address, exemptValues, state } = this.#endpoint;
     await exemptValues.put(REPORTED_BY_SIGN_OUT, [...newestUnsent(state, address).values()]);
-    return cannotLeave(addresses, "will never be sent if you sign out now; to accept that, sign out again");
+    return cannotLeave(addresses, "will never be sent if you sign out now; sign out again to confirm");
   }
 
   /**

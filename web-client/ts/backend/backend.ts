@@ -90,7 +90,7 @@ export class Backend {
     checkBackendOptions.connect(options);
     const { url, credential, timeoutMs = TIMEOUT_MS, signal } = (options as ConnectOptions | undefined) ?? { url: "" };
     if (!(Number.isSafeInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
-      throw new ConclaveError("invalid-argument", `\`timeoutMs\` is a whole number from 1 to ${TIMEOUT_MS_MAX}.`);
+      throw new ConclaveError("invalid-argument", `\`timeoutMs\` must be an integer from 1 to ${TIMEOUT_MS_MAX}.`);
     }
     let connection: Connection;
     try {
@@ -122,7 +122,7 @@ export class Backend {
     } catch (thrown) {
       throw thrown instanceof CallFailure ? publishError(thrown) : thrown;
     }
-    throw new PublishError("internal", "Publish failed: the answer is not one entry per envelope.", {
+    throw new PublishError("internal", "Publish failed: expected one response entry per envelope.", {
       isRefused: false,
     });
   }
@@ -160,7 +160,7 @@ export class Backend {
     checkBackendOptions.query(options);
     for (const [name, value] of Object.entries({ limit: options.limit, pageSize: options.pageSize })) {
       if (value !== undefined && !(Number.isSafeInteger(value) && value > 0)) {
-        throw new ConclaveError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
+        throw new ConclaveError("invalid-argument", `\`${name}\` must be a positive integer.`);
       }
     }
     return new Query(parseTopics(topics), this.configuration.limits, options, async (queries, limit) =>
@@ -307,7 +307,7 @@ export class Backend {
       const request = requestOf(group.map(({ message }) => message));
       const answered = await this.#call(rpc, request, options).catch(typed(method));
       if (answered.length !== group.length) {
-        throw new ConclaveError("internal", `${method} failed: the answer is not one entry per entry of the request.`);
+        throw new ConclaveError("internal", `${method} failed: expected one response entry per request entry.`);
       }
       responses.push(...answered);
     }
@@ -319,7 +319,7 @@ export class Backend {
 function publishRequest(envelopes: readonly Envelope[], { limits }: Configuration) {
   const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = limits;
   const refuse = (what: string, index?: number) => {
-    const message = `Publish failed: ${what}. Nothing was sent, and a publish is not split: publish fewer envelopes at once.`;
+    const message = `Publish failed: ${what}. Nothing was sent. A publish is never split, so send fewer envelopes per call.`;
     throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
   };
   const write = (envelope: Envelope) => sized(ClientEnvelopeSchema, envelopeToWire(envelope));
@@ -334,12 +334,13 @@ function publishRequest(envelopes: readonly Envelope[], { limits }: Configuratio
   });
   let bytes = 0;
   for (const [index, { length }] of encoded.entries()) {
-    if (length > maxEnvelopeBytes) refuse(`envelope ${index} has ${length} bytes of ${maxEnvelopeBytes}`, index);
+    if (length > maxEnvelopeBytes)
+      refuse(`envelope ${index} is ${length} bytes (the limit is ${maxEnvelopeBytes})`, index);
     bytes += length + prefixBytes(length);
   }
   const named = new Set(envelopes.flatMap((envelope) => topics.of(envelope) ?? []));
-  if (bytes > maxRequestBytes) refuse(`the request has ${bytes} bytes of ${maxRequestBytes}`);
-  if (named.size > maxPublishTopics) refuse(`the request is of ${named.size} topics of ${maxPublishTopics}`);
+  if (bytes > maxRequestBytes) refuse(`the request is ${bytes} bytes (the limit is ${maxRequestBytes})`);
+  if (named.size > maxPublishTopics) refuse(`the request has ${named.size} topics (the limit is ${maxPublishTopics})`);
   return { envelopes: encoded.map(({ message }) => message) };
 }
 
@@ -369,10 +370,10 @@ function encodeAll<Entry, Schema extends DescMessage>(
     try {
       const fields = entry as Record<string, unknown> | null | undefined;
       const missing = needed.find((property) => (fields?.[property] ?? undefined) === undefined);
-      if (missing !== undefined) throw new TypeError(`its \`${missing}\` is missing`);
+      if (missing !== undefined) throw new TypeError(`\`${missing}\` is missing`);
       return write(entry);
     } catch (cause) {
-      throw refuse(`\`${name}[${index}]\` is none: ${describeError(cause)}`, cause, index);
+      throw refuse(`\`${name}[${index}]\` is invalid: ${describeError(cause)}`, cause, index);
     }
   });
 }

@@ -87,7 +87,7 @@ async function send<Response>(
     return rpc.decode(message);
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
-    throw new CallFailure(localEnd("internal", `the answer does not decode: ${cause.message}`, cause));
+    throw new CallFailure(localEnd("internal", `failed to decode the response: ${cause.message}`, cause));
   }
 }
 

@@ -62,7 +62,7 @@ function plain(value: unknown): unknown {
  */
 export function configurationOf(received: Published): Configuration {
   if (received.identifier === "") {
-    throw new ConclaveError("internal", "The deployment has no identifier: what answers here is no backend.");
+    throw new ConclaveError("internal", "The server returned no deployment identifier, so it is not a backend.");
   }
   return {
     ...(received as Configuration),

@@ -11,13 +11,13 @@ import { nameOf } from "./transport/wire.js";
 
 /** The advice added to an error message when the status did not come from the deployment, regardless of its code. */
 const NO_ANSWER_ADVICE =
-  "Try again later. Check the address, and any proxy or login in front of the deployment, if this lasts.";
+  "Try again later. If this persists, check the address and any proxy or login in front of the deployment.";
 
 /** The advice added to an error message, by status code. Not every code has any. */
 const ADVICE: Partial<Record<Code, string>> = {
-  "invalid-argument": "The same request fails again: change it.",
-  "out-of-range": "Ask for less at once.",
-  unimplemented: "The deployment does not serve this call.",
+  "invalid-argument": "Fix the request before retrying.",
+  "out-of-range": "Request less data per call.",
+  unimplemented: "The deployment does not support this call.",
   unauthenticated: "Connect with a credential that the deployment accepts.",
   "permission-denied": "Ask for a credential that allows this.",
   unavailable: "Try again later.",
@@ -28,11 +28,11 @@ const ADVICE: Partial<Record<Code, string>> = {
 
 const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
   aborted:
-    "The identity history has moved: read the inbox's identity topic, build the update anew on it, and publish that.",
+    "The identity history has changed: read the inbox's identity topic, rebuild the update on top of it, and publish again.",
   "out-of-range":
-    "The same publish must not be sent again, and it may be stored: `settle` reads what became of each envelope.",
-  unavailable: "It may be stored: publish the same envelopes again, or read what became of them by `settle`.",
-  "deadline-exceeded": "It may be stored: publish the same envelopes again, or read what became of them by `settle`.",
+    "The envelopes may have been stored. Do not retry this publish: call `settle` to find out what happened to each one.",
+  unavailable: "The envelopes may have been stored: publish the same ones again, or call `settle` to find out.",
+  "deadline-exceeded": "The envelopes may have been stored: publish the same ones again, or call `settle` to find out.",
 };
 
 /** Converts a failed call to a `ConclaveError` whose message includes advice for the caller. */

@@ -8,8 +8,7 @@ import { fieldsOf, nameOf, numberOf } from "./transport/wire.js";
 import type { IdentityAction, MemberIdentifier, Signature } from "./types.js";
 
 /** Creates the error for an unknown `kind`, which an untyped caller may pass. */
-export const noSuchKind = ({ kind }: { kind?: unknown }): TypeError =>
-  new TypeError(`there is no kind "${String(kind)}"`);
+export const noSuchKind = ({ kind }: { kind?: unknown }): TypeError => new TypeError(`unknown kind "${String(kind)}"`);
 
 /**
  * Applies `convert` to an optional field if it is present. `null` also counts as absent, because untyped callers use it

@@ -91,7 +91,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
         } else if (hasMore) {
           throw new ConclaveError(
             "internal",
-            "Query failed: the deployment says that there is more and gives nothing new.",
+            "Query failed: the deployment reported more results but returned nothing new.",
           );
         }
       }

@@ -178,7 +178,7 @@ export class Subscription implements AsyncReader<StoredEnvelope> {
     if (this.#interest.size + cursors.size > maxStreamTopics) {
       throw new ConclaveError(
         "invalid-argument",
-        `A subscription carries at most ${maxStreamTopics} topics: open another.`,
+        `A subscription can have at most ${maxStreamTopics} topics: open another one.`,
       );
     }
     for (const [topic, after] of cursors) this.#interest.add(topic, after);

@@ -55,7 +55,7 @@ export function parseTopic(input: TopicInput): Topic {
   const topic = isBytes(input) ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
   const lengths = IDENTIFIER_BYTES[Number.parseInt(topic.slice(0, 2), 16)];
   if (lengths?.includes(topic.length / 2 - 1) && /^[0-9a-f]+$/.test(topic)) return topic;
-  throw new ConclaveError("invalid-argument", `"${topic}" is not a topic: make one by the functions of \`topics\``);
+  throw new ConclaveError("invalid-argument", `"${topic}" is not a topic: create one with the \`topics\` helpers`);
 }
 
 /** Returns whether the input is a single topic, rather than a cursor or a collection. */
@@ -82,7 +82,7 @@ export function parseTopics(input: Topics): Map<Topic, bigint> {
     const topic = parseTopic(isBare ? one : one?.topic);
     const after = (isBare ? undefined : one.after) ?? 0n;
     if (typeof after !== "bigint" || after < 0n || after > SEQUENCE_ID_MAX) {
-      throw new ConclaveError("invalid-argument", `a cursor is a bigint from 0 to ${SEQUENCE_ID_MAX}`);
+      throw new ConclaveError("invalid-argument", `a cursor must be a bigint from 0 to ${SEQUENCE_ID_MAX}`);
     }
     const known = cursors.get(topic);
     if (known === undefined || after < known) cursors.set(topic, after);

@@ -58,7 +58,7 @@ const ERASE_WAIT_MS = 5_000;
 /** The timeout for `onErase`. Without it, a hung call would keep the agent open forever. */
 const ON_ERASE_MS_MAX = 20_000;
 
-const noTimerHandler = () => invalidOptions("a timer needs the method `onTimer`");
+const noTimerHandler = () => invalidOptions("timers require an `onTimer` method");
 
 /** The object's own name and webhook key, persisted the first time it is used. */
 interface Identity {
@@ -421,10 +421,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     this.#triedName = name;
     this.#log = createLog(given.logger, name);
     if (!Number.isSafeInteger(concurrency) || concurrency < 1)
-      throw invalidOptions(`\`concurrency\` must be a positive whole number, but is ${String(concurrency)}`);
+      throw invalidOptions(`\`concurrency\` must be a positive integer, got ${String(concurrency)}`);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, name)) };
-    if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not an address");
+    if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not a URL");
     const agent = this.#lineage.storeFor(name, parseFormerly(name, formerly));
     const endpoint = await openInObject(storage, { ...options, wasm } as OpenOptions, this.#report, agent.prefix).catch(
       (thrown: unknown) => {

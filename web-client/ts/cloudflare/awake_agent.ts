@@ -51,7 +51,7 @@ const OFFLINE_WAIT_MS_MAX = 60_000;
 const FIRST_RETRY_MS = 60_000;
 
 /** The abort reason that `giveWay` uses to close the agent. It does not indicate a failure. */
-const GAVE_WAY = /* @__PURE__ */ new Error("the Worker's code was reloaded, or the agent was put to rest");
+const GAVE_WAY = /* @__PURE__ */ new Error("the Worker's code was reloaded, or the agent was paused");
 
 /** The endpoint and the other components that exist while the agent is awake. */
 export interface Opened {
@@ -319,8 +319,8 @@ export class AwakeAgent {
       if (!signal.aborted || closing.aborted) throw error;
       const { connection, limits } = opened.endpoint.state;
       if (this.#isWorking() || (connection.state === "online" && limits.length === 0)) return false;
-      const why = limits[0] ? `refuses it at the limit ${limits[0].category}` : `is away: ${connection.detail}`;
-      throw new Error(`the agent closes with work left, because the deployment ${why}`);
+      const why = limits[0] ? `is throttling it (limit ${limits[0].category})` : `is unreachable: ${connection.detail}`;
+      throw new Error(`the agent is closing with unfinished work because the deployment ${why}`);
     } finally {
       cancel();
       waiting.abort();

@@ -40,7 +40,9 @@ export class CrashLoopGuard {
   async run<T>(id: string, handle: () => T | Promise<T>): Promise<T> {
     const { count, at } = this.#kv.get<Crashes>(PREFIX + id) ?? { count: 0, at: 0 };
     if (count > CRASHES_TOLERATED && Date.now() < at + backoffMs(WAIT_MS, count - CRASHES_TOLERATED))
-      throw new Error(`the message ${id} waits, because \`onMessage\` has hung or was reset in it ${count} times`);
+      throw new Error(
+        `message ${id} is postponed because \`onMessage\` hung or was reset ${count} times while handling it`,
+      );
     this.#kv.put(PREFIX + id, { count: count + 1, at: Date.now() });
     try {
       return await handle();

@@ -73,7 +73,7 @@ async function barFirstPosts(agent: OpenAgent, { user, devices }: Erasure): Prom
     const isHers = await directory.isDeviceOf(user, device).catch((thrown: unknown) => {
       // The Registry does not return the agent card of a suspended name.
       if (!hasCode(thrown, "unknown-agent")) throw thrown;
-      endpoint.log.warn("an erased device has no card, so a first post of it can still arrive", { device });
+      endpoint.log.warn("an erased device has no agent card, so it can still start a conversation", { device });
       return false;
     });
     if (!isHers) continue;

@@ -7,7 +7,7 @@ import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 
 const LOOKUP_LIMIT = {
   ms: 10_000,
-  late: () => new ConclaveError("network-unavailable", "the Registry has not answered in time", { retryable: true }),
+  late: () => new ConclaveError("network-unavailable", "the Registry lookup timed out", { retryable: true }),
 };
 
 /** A reason why an agent is not working. */
@@ -26,8 +26,8 @@ export async function requireListed({ address, clock, userRegistry }: Endpoint):
   if (await clock.withDeadline(LOOKUP_LIMIT, undefined, (signal) => userRegistry.hasOwnCard(signal))) return;
   throw new ConclaveError(
     "unknown-agent",
-    `the Registry does not list the key of ${address}, so new devices cannot reach it. Its name is suspended, or it has ` +
-      "registered after the backup was made. It needs a successor that has this name in `formerly` too",
+    `the Registry does not list the key of ${address}, so new devices cannot reach it. Either its name is suspended, or the ` +
+      "Registry was restored from a backup made before it registered. Deploy a successor and add this name to `formerly`",
   );
 }
 
@@ -38,4 +38,4 @@ export async function requireListed({ address, clock, userRegistry }: Endpoint):
 export const problemOf = (thrown: unknown): Problem =>
   thrown instanceof ConclaveError
     ? { code: thrown.code, message: thrown.message }
-    : { code: "unknown", message: "the agent does not open, and the Worker's log says why" };
+    : { code: "unknown", message: "the agent failed to open: see the Worker's log" };

@@ -77,11 +77,11 @@ async function answerCall(
   { authenticateOperator }: RouteOperatorOptions,
 ): Promise<JsonResponse> {
   const headers = new Headers(request.headers);
-  if (headers.has("origin")) return refusal(403, "permission-denied", "this route is not for pages");
+  if (headers.has("origin")) return refusal(403, "permission-denied", "this route cannot be called from a web page");
   // Strip cookies instead of refusing the request, because some non-browser clients send back cookies set by a proxy.
   headers.delete("cookie");
   const caller = await authenticateOperator(new Request(request.url, { method: request.method, headers }));
-  if (caller && "user" in caller) return refusal(403, "permission-denied", "this route is not for users");
+  if (caller && "user" in caller) return refusal(403, "permission-denied", "this route is for operators, not users");
   if (typeof caller?.agent !== "string")
     return refusal(401, "unauthenticated", "send the operator's token as `Authorization: Bearer TOKEN`");
   try {
@@ -90,21 +90,21 @@ async function answerCall(
   } catch (thrown) {
     // This usually means that the object was reset. Only authenticated callers reach this log message, so strangers
     // cannot exhaust its rate limit.
-    return workerFailure("call of the agent failed", thrown);
+    return workerFailure("call to the agent failed", thrown);
   }
 }
 
 async function answerHealth({ method }: Request, agent: AgentStub): Promise<JsonResponse> {
-  return method === "GET" ? agent.conclaveHealth() : refusal(405, "unimplemented", "this call takes only GET");
+  return method === "GET" ? agent.conclaveHealth() : refusal(405, "unimplemented", "this call requires GET");
 }
 
 async function answerErase({ method, url, headers, body }: Request, agent: AgentStub): Promise<JsonResponse> {
-  if (method !== "POST") return refusal(405, "unimplemented", "this call takes only POST");
-  if (new URL(url).search !== "") return refusal(400, "invalid-options", "this call has no parameters");
+  if (method !== "POST") return refusal(405, "unimplemented", "this call requires POST");
+  if (new URL(url).search !== "") return refusal(400, "invalid-options", "this call takes no query parameters");
   if (!/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(headers.get("content-type") ?? ""))
     return refusal(400, "invalid-options", "send `Content-Type: application/json`");
   const json = await readBody(body, BODY_BYTES_MAX);
-  if (json === undefined) return refusal(413, "too-large", `the body has more than ${BODY_BYTES_MAX} bytes`);
+  if (json === undefined) return refusal(413, "too-large", `the body exceeds ${BODY_BYTES_MAX} bytes`);
   let erasure: Erasure;
   try {
     erasure = parseErasure(await json.arrayBuffer());
@@ -124,7 +124,7 @@ const refusal = (status: number, code: ErrorCode, message: string): JsonResponse
  */
 function workerFailure(message: string, thrown: unknown): JsonResponse {
   log.error(message, errorFields(thrown));
-  return failure(new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }));
+  return failure(new ConclaveError("unavailable", "the Worker failed: see its log", { retryable: true }));
 }
 
 /**

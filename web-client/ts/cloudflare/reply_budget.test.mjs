@@ -15,6 +15,6 @@ test("parties that stay within their own budgets are held back once all together
   assert.equal(budget.refusal("user:first"), undefined);
 
   for (let party = 0; party < REPLY_BYTES.all / REPLY_BYTES.reserve; party++) budget.charge(`user:${party}`, reply);
-  assert.match(budget.refusal("user:first"), /all parties together/);
+  assert.match(budget.refusal("user:first"), /the shared reply budget/);
   assert.equal(budget.refusal("user:newcomer"), undefined);
 });

@@ -23,8 +23,8 @@ export class ReplyBudget {
   /** Returns the reason why the party's messages must be held back, or `undefined` if a reply is within budget. */
   refusal(party: string): string | undefined {
     const usedUp = usedUpBudget(this.#kv.get(keyOf(party)), this.#kv.get(ALL), Date.now());
-    const whose = usedUp === "all" ? "all parties together have used up their" : "it has used up its";
-    return usedUp && `the messages of ${party} wait until the next day, because ${whose} budget for replies`;
+    const whose = usedUp === "all" ? "the shared" : "its";
+    return usedUp && `messages from ${party} are held back until the next day because ${whose} reply budget is used up`;
   }
 
   /** Charges a reply to the party's daily quota and to the combined quota. */

@@ -76,7 +76,7 @@ test("a message in which the object is reset again and again waits ever longer, 
   const kv = Object.assign(values, { put: values.set });
   const run = (id, handle) => new CrashLoopGuard({ kv }).run(id, handle);
   const resetIn = (id) => void run(id, () => new Promise(() => undefined));
-  const waits = (count) => assert.rejects(run("heavy", assert.fail), new RegExp(`reset in it ${count} times`));
+  const waits = (count) => assert.rejects(run("heavy", assert.fail), new RegExp(`reset ${count} times`));
   for (let count = 0; count < 3; count++) resetIn("heavy");
   await waits(3);
   assert.equal(await run("light", () => "reply"), "reply");

@@ -56,6 +56,6 @@ async function catchUp(endpoint: Endpoint, given: Address, outer: AbortSignal): 
   await withDeadline({ ms: CATCH_UP_MS_MAX, late }, outer, (signal) => cache.catchUp(address, signal));
   const { quotas, posts } = endpoint.state;
   if (quotas.some((event) => event.kind === "quota" && event.address === address))
-    throw new ConclaveError("resource-exhausted", `${address} is not read, because a quota is used up`);
+    throw new ConclaveError("resource-exhausted", `stopped reading ${address} because a quota is used up`);
   return posts.filter((post) => post.address === address);
 }

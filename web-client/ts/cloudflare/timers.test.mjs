@@ -59,7 +59,7 @@ test("a timer that always resets its object backs off for almost a day, and is t
   timers.set("poison", 0);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) void fire(neverEnd);
   await fire(fail);
-  assert.deepEqual(errors, ["poison: a timer is deleted, because it has failed 15 times"]);
+  assert.deepEqual(errors, ["poison: a timer was deleted after failing 15 times"]);
   assert.deepEqual([new Date().getUTCHours(), timers.dueAt], [23, Infinity]);
 });
 

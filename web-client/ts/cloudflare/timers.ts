@@ -38,7 +38,7 @@ interface Timer {
 
 function checkName(name: unknown): void {
   if (typeof name !== "string" || name === "" || name.length > NAME_LENGTH_MAX)
-    throw invalidOptions(`a timer's name has 1 to ${NAME_LENGTH_MAX} characters`);
+    throw invalidOptions(`a timer's name must be 1 to ${NAME_LENGTH_MAX} characters long`);
   checkWellFormed(name, "a timer's name");
 }
 
@@ -62,9 +62,10 @@ export class Timers {
   set(name: string, at: number | Date): void {
     const dueAt = isDate(at) ? at.getTime() : at;
     checkName(name);
-    if (!Number.isFinite(dueAt)) throw invalidOptions("a timer's time is a `Date`, or milliseconds since the epoch");
+    if (!Number.isFinite(dueAt))
+      throw invalidOptions("a timer's time must be a `Date` or milliseconds since the epoch");
     if (this.#read(name) === undefined && this.#count() >= TIMERS_MAX)
-      throw new ConclaveError("resource-exhausted", `an object has at most ${TIMERS_MAX} timers`);
+      throw new ConclaveError("resource-exhausted", `an object can have at most ${TIMERS_MAX} timers`);
     this.#write({ name, dueAt, attempts: 0 });
   }
 
@@ -88,7 +89,7 @@ export class Timers {
     const { name } = timer;
     if (timer.attempts >= ATTEMPTS_MAX) {
       this.delete(name);
-      return onError(new Error(`a timer is deleted, because it has failed ${ATTEMPTS_MAX} times`), { timer: name });
+      return onError(new Error(`a timer was deleted after failing ${ATTEMPTS_MAX} times`), { timer: name });
     }
     const attempts = timer.attempts + 1;
     // The app may set or delete this timer while its handler runs.

@@ -117,7 +117,7 @@ export function watchEvents(
     const follow = async (): Promise<void> => {
       for await (const event of endpoint.events({ signal: stopping.signal })) if (isRelevant(event)) refresh();
     };
-    follow().catch(endpoint.log.onFailure("following the events for a snapshot"));
+    follow().catch(endpoint.log.onFailure("listening for snapshot events"));
     return () => stopping.abort();
   };
 }

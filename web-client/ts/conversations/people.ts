@@ -22,7 +22,7 @@ import { type MemberFacts, partyOfMember } from "./rules/membership.js";
 import type { ShownPost } from "./rules/rows.js";
 
 /** The longest that `lookUp` keeps its caller waiting. */
-const LOOKUP_LIMIT = { ms: 3_000, late: () => new Error("the Registry has not answered yet") };
+const LOOKUP_LIMIT = { ms: 3_000, late: () => new Error("the Registry has not responded yet") };
 
 /** Builds a cache key. Every key starts with the device's address, so that its entries can be invalidated by prefix. */
 const keyOf = (agent: AgentAddress, ...question: unknown[]): string => `${agent} ${question.join(" ")}`;
@@ -136,7 +136,7 @@ export class People {
       const lookUpAll = (signal: AbortSignal) => abortable(Promise.all(devices.map(lookUp)), signal);
       return (await clock.withDeadline(LOOKUP_LIMIT, undefined, lookUpAll)).every(Boolean);
     } catch (error) {
-      log.debug("stored devices used", errorFields(error));
+      log.debug("device lookup failed, using stored devices", errorFields(error));
       return false;
     }
   }

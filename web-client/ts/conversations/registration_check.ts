@@ -65,7 +65,7 @@ export class RegistrationCheck {
     const ask = (agent: AgentAddress): Promise<unknown> =>
       endpoint.isRegistered(agent).then(
         (answer) => this.#isRegistered.set(agent, answer),
-        (error: unknown) => endpoint.log.debug("member not looked up", errorFields(error)),
+        (error: unknown) => endpoint.log.debug("member lookup failed", errorFields(error)),
       );
     await Promise.all(agents.map(ask));
     this.#rounds += 1;

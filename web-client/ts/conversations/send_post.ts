@@ -33,7 +33,7 @@ function bodyOf(content: string | Content, hasFiles: boolean): Content {
   const parts = content === "" && hasFiles ? [] : parseContent(content);
   const body = withoutContext(parts);
   if (body.length > 0 || hasFiles) return body;
-  throw new ConclaveError("content-invalid", "the post has neither a part nor a file");
+  throw new ConclaveError("content-invalid", "a post needs at least one part or file");
 }
 
 /** What a view must look up, in addition to its rows, to write a context. */
@@ -67,9 +67,9 @@ export function sendPost(
   return endpoint.pendingSends.prepare(async (waitForTurn) => {
     checkOptions(options);
     const { shown = lastShown, reachedUpTo, storeAfter, replyTo, signal, onProgress } = options;
-    if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
-    if (!Array.isArray(shown)) throw invalidOptions("`shown` is a list of rows");
-    if (replyTo && replyTo.hash === undefined) throw invalidOptions("`replyTo` is a row, not its hash");
+    if (isBlob(options.files)) throw invalidOptions("`files` must be an array, such as `[file]`");
+    if (!Array.isArray(shown)) throw invalidOptions("`shown` must be an array of rows");
+    if (replyTo && replyTo.hash === undefined) throw invalidOptions("`replyTo` must be a row, not its hash");
     const files = Array.from(options.files ?? []);
     const body = [...bodyOf(content, files.length > 0)];
     const rows = { own: endpoint.address, reached: [...shown], reachedUpTo, present: lastShown, earlier };

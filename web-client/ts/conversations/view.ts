@@ -243,7 +243,7 @@ export class View implements ConversationView {
     await this.#roster.checkMembership();
     const agent = isGroup(address) ? (await catalog.get()).invitations.get(address)?.from : address;
     if (agent === undefined)
-      throw new ConclaveError("invalid-address", "block one of several members with `Endpoint.block`");
+      throw new ConclaveError("invalid-address", "use `Endpoint.block` to block a member of a group");
     await endpoint.block(agent);
   }
 

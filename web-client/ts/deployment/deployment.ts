@@ -85,7 +85,7 @@ export async function chooseStore(
 ): Promise<StoreChoice> {
   const { url, log } = connection;
   const remember = async (key: string, identifier: string) => {
-    const onFailure = log.onFailure("preparing for an offline opening");
+    const onFailure = log.onFailure("preparing for offline use");
     if ((await host.recallIdentifier(key).catch(onFailure)) !== identifier)
       await host.rememberIdentifier(key, identifier).catch(onFailure);
     return identifier;
@@ -118,7 +118,7 @@ export async function chooseStore(
 export async function fetchIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
   try {
     const identifier = await askForIdentifier(connection, options);
-    if (!IDENTIFIER.test(identifier)) throw new TypeError("the answer has no valid identifier");
+    if (!IDENTIFIER.test(identifier)) throw new TypeError("the response has no valid identifier");
     return identifier;
   } catch (thrown) {
     options.signal?.throwIfAborted();
@@ -161,9 +161,9 @@ export function openError({ url }: Connection, cause: unknown): ConclaveError {
   const retryable = cause instanceof CallFailure && isRetryable(end);
   if (code !== undefined) return new ConclaveError(code, `a call to ${url} failed: ${reason}`, { cause, retryable });
   return retryable
-    ? new ConclaveError("network-unavailable", `the deployment at ${url} does not answer: ${reason}`, {
+    ? new ConclaveError("network-unavailable", `the deployment at ${url} is not responding: ${reason}`, {
         cause,
         retryable,
       })
-    : new ConclaveError("unknown", `${url} does not answer like a deployment: ${reason}`, { cause });
+    : new ConclaveError("unknown", `${url} does not look like a deployment: ${reason}`, { cause });
 }

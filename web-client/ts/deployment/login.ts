@@ -31,7 +31,7 @@ export interface Login {
  */
 export async function loginOf(user: unknown): Promise<Login> {
   const userId = userIdOf(user);
-  if (userId === undefined) throw invalidOptions("`user` is not `user:` and an id of 1 to 256 bytes");
+  if (userId === undefined) throw invalidOptions("`user` must be `user:ID`, with an id of 1 to 256 bytes");
   return { user: `user:${userId}`, principalId: await principalOf(userId) };
 }
 
@@ -52,7 +52,8 @@ export async function findLogin(connection: Connection, user: unknown, signal?: 
       throw thrown;
     return expected;
   });
-  if (found.user !== expected.user) throw new ConclaveError("unauthenticated", "another user than `user` is logged in");
+  if (found.user !== expected.user)
+    throw new ConclaveError("unauthenticated", "`user` does not match the logged-in user");
   return expected;
 }
 
@@ -63,5 +64,5 @@ async function askForLogin(connection: Connection, signal: AbortSignal | undefin
   });
   if (userId !== undefined) return loginOf(`user:${userId}`);
   const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
-  throw new ConclaveError("no-user", `there is no \`name\`, and ${reason}`);
+  throw new ConclaveError("no-user", `no \`name\` was given, and ${reason}`);
 }

@@ -522,7 +522,7 @@ export class Endpoint {
   async isRegistered(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<boolean> {
     checkOptions.onlySignal(options);
     options.signal?.throwIfAborted();
-    if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
+    if (typeof agent !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
     return this.#client.call("isRegistered", [agent], options.signal);
   }
 
@@ -535,7 +535,7 @@ export class Endpoint {
    */
   async safetyNumber(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<string> {
     checkOptions.onlySignal(options);
-    if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
+    if (typeof agent !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
     return this.#client.call("safetyNumber", [this.address, agent], options.signal);
   }
 

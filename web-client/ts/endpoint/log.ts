@@ -20,7 +20,7 @@ const DEFAULT_LOGGER: Logger = {
 export function createLog(logger: Logger | undefined, name?: string): Log {
   if (logger === undefined) return new Log(DEFAULT_LOGGER, name);
   if (isLogger(logger)) return new Log(logger, name);
-  throw invalidOptions("`logger` is an object like `console`, with the methods debug, info, warn and error");
+  throw invalidOptions("`logger` must be an object like `console`, with debug, info, warn and error methods");
 }
 
 /**

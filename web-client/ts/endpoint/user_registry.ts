@@ -87,7 +87,7 @@ export class UserRegistry {
       if (!hasCode(cause, "certification-unavailable")) throw cause;
       throw new ConclaveError("registry-untrusted", cause.message, { cause });
     });
-    if (principal === undefined) throw new ConclaveError("unknown-agent", `there is no ${agent}`);
+    if (principal === undefined) throw new ConclaveError("unknown-agent", `${agent} was not found`);
     return principal;
   }
 
@@ -96,12 +96,12 @@ export class UserRegistry {
     const key = isUser(by) ? ({ case: "userId", value: idOf(by) } as const) : byName(by);
     const { userId, listed } = await callOnce(this.#connection, LOOKUP_USER, { by: key }, { signal }).catch(
       (thrown: unknown) => {
-        throw failureOf("the user cannot be looked up", thrown);
+        throw failureOf("failed to look up the user", thrown);
       },
     );
     const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
     if (agents.size !== listed.length || listed.length > DEVICES_MAX)
-      throw new ConclaveError("registry-untrusted", "the Registry's answer is no list of devices");
+      throw new ConclaveError("registry-untrusted", "the Registry returned an invalid device list");
     // The endpoint learns that it is retired only when a call is rejected, and an idle endpoint makes no calls, so
     // trigger one.
     if (listed.some(({ agent, state }) => agent === this.#own && state === "retired"))
@@ -117,7 +117,7 @@ export class UserRegistry {
   async hasOwnCard(signal: AbortSignal): Promise<boolean> {
     const listed = await callOnce(this.#connection, LOOKUP, { by: byName(this.#own) }, { signal }).catch(
       (thrown: unknown) => {
-        throw failureOf(`${this.#own} cannot be looked up`, thrown);
+        throw failureOf(`failed to look up ${this.#own}`, thrown);
       },
     );
     return listed === (await this.#client.call("card", []));
@@ -130,8 +130,8 @@ export class UserRegistry {
         signal?.throwIfAborted();
         const { code, isFromServer } = unexpectedEnd(thrown);
         if (isFromServer && code === "not-found")
-          throw new ConclaveError("not-found", `${agent} is no device of this user`);
-        throw failureOf("the device cannot be retired", thrown);
+          throw new ConclaveError("not-found", `${agent} is not one of this user's devices`);
+        throw failureOf("failed to retire the device", thrown);
       },
     );
   }

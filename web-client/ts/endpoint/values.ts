@@ -75,7 +75,7 @@ const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T
 function keyOf(key: unknown): string {
   // U+0000 is not allowed, because a zero byte terminates each part of a key in SQLite.
   if (typeof key !== "string" || !/^[^\0]{1,1024}$/u.test(key))
-    throw invalidOptions("a value's key is text of 1 to 1,024 characters, without U+0000");
+    throw invalidOptions("a value's key must be a string of 1 to 1,024 characters, without U+0000");
   checkWellFormed(key, "a value's key");
   return key;
 }
@@ -83,7 +83,7 @@ function keyOf(key: unknown): string {
 function jsonOf(value: unknown): string {
   const json: string | undefined = JSON.stringify(value);
   if (json !== undefined && json.length <= VALUE_LENGTH_MAX) return json;
-  throw invalidOptions(`a value is JSON of at most ${VALUE_LENGTH_MAX} characters`);
+  throw invalidOptions(`a value must serialise to at most ${VALUE_LENGTH_MAX} characters of JSON`);
 }
 
 const rawOf = (value: unknown): string => (value === undefined ? "" : jsonOf(value));

@@ -42,14 +42,14 @@ function ownFault(
   const at = context?.at ?? Number.NaN;
   const registered = result.members.find(({ agent }) => agent === post.author)?.issuedAt;
   if (isLater(Date.parse(registered ?? ""), at))
-    return "Its date is wrong: the server issued its author's name only later.";
+    return "This message's date is wrong: it is earlier than the author's registration with the server.";
   if (result.verified && isLater(at, Date.parse(result.existedBefore ?? "")))
-    return "Its date is wrong: the server dated this file earlier.";
+    return "This message's date is wrong: it is later than the server's timestamp on this file.";
   const ending = result.verified ? result.complete.find(({ agent }) => agent === post.author) : undefined;
   if (ending !== undefined && ending.posts > post.position && isLater(at, Date.parse(ending.time)))
-    return "Its date is later than the one that its author gave for confirming the end of this file.";
+    return "This message is dated later than its author's confirmation of where this file ends.";
   if (previous?.context !== undefined && isLater(previous.context.at, at))
-    return `Its date is earlier than the one that its author gave for message ${previous.post.position + 1}.`;
+    return `This message is dated earlier than message ${previous.post.position + 1}, which is by the same author.`;
   return undefined;
 }
 

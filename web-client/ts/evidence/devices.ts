@@ -14,21 +14,21 @@ const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);
 
 function deviceText(member: Member): string {
   const userId = userIdIn(member);
-  const whose = userId === undefined ? "a user whom the file does not name" : userText(userId);
-  return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)}, as a device of ${whose}.`;
+  const whose = userId === undefined ? "a user who is not named in the file" : userText(userId);
+  return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)} as a device belonging to ${whose}.`;
 }
 
 /**
- * Returns the opening sentences of the report's summary, which say how long the server has known each member. Someone
+ * Returns the opening sentences of the report's summary, which say when the server registered each member. Someone
  * who can sign in as two users can fake an agreement between them, and the file will be valid. The only sign may be a
  * device that is newer than its user's real one.
  */
 export function identityText(members: readonly Member[]): string {
   const known = members.map(
     (member) =>
-      `${isDevice(member) ? "the device of " : ""}${namesText([member], members)} since ${timeText(member.issuedAt)}`,
+      `${isDevice(member) ? "the device of " : ""}${namesText([member], members)} on ${timeText(member.issuedAt)}`,
   );
-  return `The names are only the server's word, and one person can be behind several. The server has known ${known.sort().join("; ")}.`;
+  return `Only the server vouches for the names, and one person could be using several. The server registered ${known.sort().join("; ")}.`;
 }
 
 /**
@@ -42,7 +42,7 @@ export function scopeText(members: readonly Member[]): string | undefined {
     length === 1
       ? "one device, and the same person"
       : `these ${length === 2 ? "two" : length} devices, and the same people`;
-  return `It is the conversation of ${whose} may have others. What was said on another phone or browser is not in this file.`;
+  return `It covers only ${whose} may have others. Anything said on another phone or browser is not included.`;
 }
 
 /** Returns the finding on which users the devices belong to, or an empty list if no member is a device. */
@@ -52,15 +52,15 @@ export function devicesFinding(members: readonly Member[]): Finding[] {
   const asked = { topic: "devices", question: "Whose devices are these?" } as const;
   const details = [
     ...devices.map(deviceText),
-    "Anybody with a user's login can register a device, and so can the server's operator. The file does not show what the user's other devices said.",
+    "Anyone with a user's login can register a device, and so can the server's operator. The file does not show what was said on the user's other devices.",
   ];
   const userIds = devices.flatMap((device) => userIdIn(device) ?? []);
   if (userIds.length < devices.length)
     return [{ ...asked, support: "none", doubts: ["unclear-member"], answer: "Not every user is named", details }];
   if (userIds.some(isUnusual)) {
-    const answer = "Take care: a user id has spaces or unusual characters, so it can look like another";
+    const answer = "Take care: a user ID contains spaces or unusual characters, so it could be mistaken for another";
     return [{ ...asked, support: "partial", doubts: ["unclear-member"], answer, details }];
   }
-  const answer = `Those of ${[...new Set(userIds)].sort().map(userText).join(" and ")}, by the server's word`;
+  const answer = `They belong to ${[...new Set(userIds)].sort().map(userText).join(" and ")}, according to the server`;
   return [{ ...asked, support: "full", answer, details }];
 }

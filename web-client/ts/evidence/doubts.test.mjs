@@ -147,19 +147,19 @@ test("a missing end comes first, whatever else its exporter adds", () => {
     [[OFFER], { complete: [wordOf("ben", 1, 1)] }],
   ]) {
     const { headline, findings } = report(posts, { complete: [wordOf("ben", posts.length)], ...change });
-    assert.match(headline, /, but ann has not confirmed that none follows, and /);
+    assert.match(headline, /, but ann has not confirmed that there are no later messages, and /);
     assert.equal(findings[0].topic, "completeness");
   }
 });
 
 test("the headline names a replaced offer, also if the liar withholds his confirmation and signs out", () => {
   const { headline } = report([OFFER, ["ann", "Hello"], CHEATED], { complete: [wordOf("ann", 3)], ...BEN_RETIRED });
-  assert.match(headline, /none follows.*shown other messages.*retired or suspended before it signed$/);
+  assert.match(headline, /no later messages.*shown different messages.*a retired device or a suspended name$/);
 });
 
 test("a reply with `otherPosts` may only have followed more posts than it can list, and its warning says so", () => {
   const { messages } = report([OFFER, ["ann", "Yes", { after: hash(1), otherPosts: true }]]);
-  assert.match(messages[1].marks[0].text, /changed after .* or were too many/);
+  assert.match(messages[1].marks[0].text, /changed after .* or there were too many/);
 });
 
 for (const [name, noise] of Object.entries({
@@ -171,7 +171,7 @@ for (const [name, noise] of Object.entries({
     const explained = report([["ann", "Hello"], ...Array(12).fill(noise), CHEATED]);
     const { answer, details } = explained.findings.find(({ topic }) => topic === "order");
     assert.match(answer, /\b14\b/);
-    assert.match(details.join("\n"), /^Message 14: Messages before it changed .* Ask ann /m);
+    assert.match(details.join("\n"), /^Message 14: Earlier messages changed .* Ask ann /m);
     assert.match(reportText(explained), /^Message 14, from ann:\n {2}\| Yes/m);
   });
 }
@@ -179,9 +179,9 @@ for (const [name, noise] of Object.entries({
 test("the terminal shows every message in order, tells notes from warnings, and ends with the verdict", () => {
   const [box, , ...rest] = reportText(report([OFFER, CROSSED, CYRILLIC], BEN_RETIRED)).split("\n\n");
   assert.equal(box.split("\n").length, 3);
-  assert.match(rest[0], /^Message 1, from ben:.*Warning: Its author was retired or suspended/s);
+  assert.match(rest[0], /^Message 1, from ben:.*Warning: The author's device was retired, or their name suspended/s);
   assert.match(rest[1], /^Message 2, from ann:\n {2}\| Yes\n {2}Note: Written without seeing message 1\./);
-  assert.match(rest[2], /^Message 3, from ben:.*Warning: Has letters that look like others/s);
+  assert.match(rest[2], /^Message 3, from ben:.*Warning: Contains look-alike letters/s);
   assert.equal(rest.at(-1), `Verdict: partial\n${box}`);
 });
 

@@ -16,22 +16,22 @@ import type { VerifiedExport } from "./verify.js";
 const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: VerifiedExport) => string)>> = {
   // The reader may be looking at the wrong thing.
   "wrong-file": "a supplied file is the wrong one",
-  "unchecked-server": "the server is not checked yet",
+  "unchecked-server": "the server has not been checked yet",
   // Something may have been said that is not in the file.
-  unsigned: "not every member signed to the end",
+  unsigned: "not every member has signed the whole conversation",
   "open-end": openEndText,
-  "other-posts": "an author says that it was shown other messages than these",
+  "other-posts": "an author claims to have been shown different messages",
   missing: "a reply may answer a message that was replaced or withdrawn",
-  "stray-reply": "a reply may follow a message that is not above it",
-  unchecked: "it is not clear what a reply follows",
-  "unsent-file": "a message names a file that it did not send",
+  "stray-reply": "a reply may refer to a message that does not appear above it",
+  unchecked: "it is not clear which messages a reply follows",
+  "unsent-file": "a message refers to a file that was not sent with it",
   // Someone else may have written the messages. A thief can remove the timestamp that would reveal a device's
   // retirement.
-  "inactive-signer": "a signer may have been retired or suspended before it signed",
-  undated: "the file has no date",
+  "inactive-signer": "a member may have signed with a retired device or a suspended name",
+  undated: "the file has no timestamp",
   "unclear-member": "it is not clear who took part",
   // A careful reader can judge the remaining doubts unaided.
-  disguise: "the text may mislead",
+  disguise: "the text may be misleading",
   date: "some dates contradict each other",
 };
 

@@ -49,7 +49,7 @@ test("a part is a file only in its exact form; otherwise it stays visible as dat
   ]) {
     const lie = partOf("pay 5", change);
     assert.deepEqual([readFiles([lie]), readContent([lie]).data], [[], [lie.value]], JSON.stringify(change));
-    assert.match(marksOf(lie).join(), /old, new or invalid/);
+    assert.match(marksOf(lie).join(), /older, newer or invalid/);
   }
 });
 
@@ -68,10 +68,13 @@ test("a name that hides its ending, and text that imitates a file, are marked", 
     "contract.exe.",
     "a\u202efdp.exe",
   ])
-    assert.match(marksOf(partOf("pay 5", { name })).join(), /hides its ending/, name);
+    assert.match(marksOf(partOf("pay 5", { name })).join(), /disguises its type/, name);
   for (const name of ["Vertrag für Müller (2).pdf", "backup.tar.gz", "契約.pdf"])
     assert.deepEqual(marksOf(partOf("pay 5", { name })), [], name);
-  assert.match(marksOf({ type: "text", text: contentText([partOf("pay 5")]) }).join(), /only looks like a file/);
+  assert.match(
+    marksOf({ type: "text", text: contentText([partOf("pay 5")]) }).join(),
+    /only looks like an attached file/,
+  );
 });
 
 // ATCH-042
@@ -104,7 +107,7 @@ test("only files that match every post's part are fully supported", async () => 
   assert.deepEqual(await judge(honest, contract, annex, forged), ["none", "matches", "matches"]);
   assert.match(
     (await matchFiles(honest, [annex])).files[1].text,
-    /"other name.pdf". The message gives it another name/,
+    /"other name.pdf". The message gives it a different name/,
   );
 
   // The author signs the hash of one contract, and uploads another.
@@ -117,5 +120,5 @@ test("only files that match every post's part are fully supported", async () => 
 test("a supplied file that has its saved name is not called renamed", async () => {
   const posts = postsOf([partOf("pay 5", { name: "5% off.pdf" })]);
   const { files } = await matchFiles(posts, [new File(["pay 5"], "5_ off.pdf")]);
-  assert.equal(files[0].text, 'It is exactly the supplied file "5_ off.pdf".');
+  assert.equal(files[0].text, 'It is identical to the supplied file "5_ off.pdf".');
 });

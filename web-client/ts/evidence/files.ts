@@ -94,17 +94,17 @@ class Candidate {
     const supplied = `the supplied file ${this.label}`;
     if (!this.#digests.has(named.key)) {
       if (this.#digests.size >= KEYS_PER_FILE_MAX)
-        return { status: "unchecked", text: `Not checked, because too many messages name ${supplied}.` };
+        return { status: "unchecked", text: `Not checked, because too many messages refer to ${supplied}.` };
       this.#digests.set(named.key, await sha256(await encrypt(named.key, await this.#bytes())));
     }
     if (named.size !== this.#file.size || this.#digests.get(named.key) !== named.digest)
       return {
         status: "conflicts",
-        text: `The members could not download it, although it has the hash of ${supplied}.`,
+        text: `Its checksum matches ${supplied}, but the members could not have downloaded it.`,
       };
     const isRenamed = this.#file.name !== undefined && safeFileName(this.#file.name) !== safeFileName(named.name);
-    const renamed = isRenamed ? " The message gives it another name." : "";
-    return { status: "matches", text: `It is exactly ${supplied}.${renamed}` };
+    const renamed = isRenamed ? " The message gives it a different name." : "";
+    return { status: "matches", text: `It is identical to ${supplied}.${renamed}` };
   }
 
   async #bytes(): Promise<Bytes> {
@@ -117,7 +117,7 @@ function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [Report
   for (const [position, { content }] of posts.entries()) {
     for (const [index, part] of readFiles(content).entries()) {
       const { sha256 } = part;
-      const text = `It was not supplied, so it was not checked. Its SHA-256 is ${sha256}.`;
+      const text = `It was not supplied, so it was not checked. Its SHA-256 checksum is ${sha256}.`;
       yield [
         { message: position + 1, number: index + 1, sha256, status: "not-supplied", supplied: undefined, text },
         part,
@@ -171,12 +171,14 @@ export function filesFinding({ files, strays }: FileMatching): Finding[] {
   const conflicts = having("conflicts");
   const matches = having("matches");
   const details = [
-    ...strays.map((label) => `No message names this supplied file. It is another file, or it was changed: ${label}.`),
+    ...strays.map(
+      (label) => `This supplied file matches no attachment, so it is a different file or has been changed: ${label}.`,
+    ),
     ...[conflicts, having("unchecked"), having("not-supplied"), matches].flatMap((group) => [
       ...group.slice(0, LISTED_MAX).map(({ message, number, text }) => `Message ${message}, file ${number}: ${text}`),
-      ...(group.length > LISTED_MAX ? [`The same holds for ${group.length - LISTED_MAX} more.`] : []),
+      ...(group.length > LISTED_MAX ? [`The same applies to ${group.length - LISTED_MAX} more.`] : []),
     ]),
-    "A match proves which file the author named. It does not prove that anybody opened it, or that its name and type are true.",
+    "A match proves which file the author referred to. It does not prove that anyone opened it, or that its name and type are accurate.",
   ];
   const asked = { topic: "files", question: "Are these the attached files?", details } as const;
   const doubts: Doubt[] = [];
@@ -184,18 +186,18 @@ export function filesFinding({ files, strays }: FileMatching): Finding[] {
   if (conflicts.length > 0) doubts.push("unsent-file");
   if (conflicts.length + matches.length < files.length) doubts.push("unchecked-file");
   if (strays.length > 0) {
-    const which = strays.length === 1 ? "a supplied file is" : `${strays.length} supplied files are`;
-    return [{ ...asked, support: "none", doubts, answer: `No, ${which} in no message` }];
+    const which = strays.length === 1 ? "a supplied file does" : `${strays.length} supplied files do`;
+    return [{ ...asked, support: "none", doubts, answer: `No, ${which} not match any attachment` }];
   }
   if (conflicts.length > 0)
-    return [{ ...asked, support: "none", doubts, answer: "A message names a file that it did not send" }];
+    return [{ ...asked, support: "none", doubts, answer: "A message refers to a file that was not sent with it" }];
   if (matches.length === files.length) return [{ ...asked, support: "full", answer: "Yes" }];
   return [
     {
       ...asked,
       support: "partial",
       doubts,
-      answer: `Not checked for ${files.length - matches.length} of ${files.length}`,
+      answer: `${files.length - matches.length} of ${files.length} not checked`,
     },
   ];
 }

@@ -44,12 +44,12 @@ export function findingsOf(
  */
 function content(result: VerifiedExport): Finding {
   const asked = { topic: "content", question: "Are the messages unchanged?" } as const;
-  const signed = "Each is exactly as its author signed it.";
+  const signed = "Each message is exactly as its author signed it.";
   const reaches = result.members.map(({ agent }) => ({ agent, reach: reachOf(agent, result) }));
   const short = reaches.filter(({ reach }) => reach < result.posts.length);
   if (short.length === 0) {
     const details = [
-      `${signed} Every member's own signatures reach the last message. So none was added, removed or moved between the first and the last.`,
+      `${signed} Every member's own signatures cover everything up to the last message, so nothing was added, removed or moved between the first message and the last.`,
     ];
     return { ...asked, support: "full", answer: "Yes", details };
   }
@@ -58,31 +58,31 @@ function content(result: VerifiedExport): Finding {
     ...asked,
     support: "partial",
     doubts: ["unsigned"],
-    answer: `${namesText(short, result.members)} did not sign ${least === 0 ? "all of them" : `all that follows message ${least}`}`,
+    answer: `${namesText(short, result.members)} did not sign ${least === 0 ? "all of them" : `everything after message ${least}`}`,
     details: [
       signed,
       ...reaches.map(({ agent, reach }) =>
         reach === 0
-          ? `${namesText([{ agent }], result.members)} has signed no message in this file.`
-          : `${namesText([{ agent }], result.members)}'s own signatures reach message ${reach}.`,
+          ? `${namesText([{ agent }], result.members)} has not signed any message in this file.`
+          : `${namesText([{ agent }], result.members)}'s own signatures cover everything up to message ${reach}.`,
       ),
-      `One party can have several names. It could have put the later messages in the place of what ${namesText(short, result.members)} wrote.`,
+      `One party can use several names, and could have substituted the later messages for what ${namesText(short, result.members)} wrote.`,
     ],
   };
 }
 
 function confirmationText(word: Completeness, members: VerifiedExport["members"]): string {
   const { pending, posts } = word;
-  const who = `${namesText([word], members)}${word.isExporter ? ", who made the file," : ""}`;
+  const who = `${namesText([word], members)}${word.isExporter ? ", who exported the file," : ""}`;
   const when = `on ${timeText(word.time)}`;
-  if (!hasMore(word)) return `${who} says it had nothing after message ${posts} ${when}.`;
+  if (!hasMore(word)) return `${who} reported having nothing after message ${posts} ${when}.`;
   const { unfinished, staged } = pending;
   const more = [
     unfinished > 0 &&
       `had written ${unfinished} unfinished ${unfinished === 1 ? "message" : "messages"}, which the others may have read but had not signed and stored`,
     staged && "had stored one further message, which others may have in their history",
   ];
-  return `${who} had ${posts} finished ${posts === 1 ? "message" : "messages"} ${when}. It says it ${more.filter(Boolean).join(", and ")}.`;
+  return `${who} had ${posts} finished ${posts === 1 ? "message" : "messages"} ${when}. They reported that they ${more.filter(Boolean).join(", and ")}.`;
 }
 
 function completeness(result: VerifiedExport): Finding {
@@ -94,11 +94,13 @@ function completeness(result: VerifiedExport): Finding {
       support: "none",
       doubts: ["open-end"],
       answer: "No, it is an excerpt",
-      details: ["Earlier messages are left out, and later ones may be. Numbers count from the start of the excerpt."],
+      details: [
+        "Earlier messages are left out, and later ones may be too. Messages are numbered from the start of the excerpt.",
+      ],
     };
   if (complete.length === 0) {
     const details = [
-      "Nobody signed where this file ends. A bare history looks like this. So does a file from which somebody removed the header, the ending and the last messages.",
+      "No one has signed to confirm where this file ends. It may be a bare history (the messages without an export's header and ending), or someone may have removed the header, the ending and the last messages.",
     ];
     return { ...asked, support: "none", doubts: ["open-end"], answer: "Not proven", details };
   }
@@ -106,18 +108,18 @@ function completeness(result: VerifiedExport): Finding {
   const absent = members.filter(({ agent }) => !complete.some((word) => word.agent === agent));
   const { postdated, stale } = misdatedOf(result);
   const details = complete.map((word) => confirmationText(word, members));
-  details.push("Each member gives the time by its own clock.");
+  details.push("These times come from each member's own clock.");
   if (postdated.length > 0)
     details.push(
       `Do not rely on the time given by ${namesText(postdated, members)}: it is later than the file's date.`,
     );
   if (stale.length > 0)
     details.push(
-      `The word of ${namesText(stale, members)} is older than the file's date. More may have been said in between.`,
+      `The confirmation from ${namesText(stale, members)} is older than the file's date. More may have been said in between.`,
     );
   if (absent.length > 0)
     details.push(
-      `There is no confirmation from ${namesText(absent, members)}. A member may have been offline, not asked, or left out because it has more messages.`,
+      `There is no confirmation from ${namesText(absent, members)}. They may have been offline, may not have been asked, or may have been left out because they have more messages.`,
     );
   const waiting = complete.filter(hasMore);
   if (waiting.length > 0) {
@@ -126,8 +128,8 @@ function completeness(result: VerifiedExport): Finding {
   }
   const isEveryone = current.length === members.length;
   const whose = isEveryone ? "all members" : `${namesText(current, members)} only`;
-  const misfit = postdated.length + stale.length > 0 ? ", but the dates do not fit" : "";
-  const answer = `Complete up to message ${posts.length} as of ${timeText(confirmedAt(result))}, by the word of ${whose}${misfit}`;
+  const misfit = postdated.length + stale.length > 0 ? ", but the dates do not match" : "";
+  const answer = `Complete up to message ${posts.length} as of ${timeText(confirmedAt(result))}, according to ${whose}${misfit}`;
   if (isEveryone && misfit === "") return { ...asked, support: "full", answer, details };
   return { ...asked, support: "partial", doubts: ["open-end"], answer, details };
 }
@@ -155,26 +157,27 @@ function marked(
 }
 
 function order(messages: readonly ReportedMessage[]): Finding[] {
-  const asked = { topic: "order", question: "Does each reply follow what it answers?" } as const;
+  const asked = { topic: "order", question: "Does each reply follow the message it answers?" } as const;
   const { which, details, doubts } = marked(messages, ({ topic }) => topic === "order");
   if (details.length > 0) {
     const why =
-      "Messages often cross by chance. A member can also slip one in before a reply, or replace one that the others have read but not yet signed.";
+      "Messages often cross by chance. But a member can also slip one in ahead of a reply, or replace one that the others have read but not yet signed.";
     const warned = marked(messages, ({ topic, isWarning }) => topic === "order" && isWarning);
     const answer = warned.doubts.length > 0 ? `In doubt for ${warned.which}` : `Check the note on ${which}`;
     return [{ ...asked, support: "partial", doubts, answer, details: [...details, why] }];
   }
   if (messages.length === 0 || messages.some(({ written }) => written === undefined)) return [];
-  const how = "Each author signed which messages its own follows. That does not prove that it read them.";
-  return [{ ...asked, support: "full", answer: "Yes, by each author's own word", details: [how] }];
+  const how =
+    "Each author signed a record of which messages came before their own. That does not prove that the author read them.";
+  return [{ ...asked, support: "full", answer: "Yes, according to each author", details: [how] }];
 }
 
 function dates(messages: readonly ReportedMessage[]): Finding[] {
   const { which, details, doubts } = marked(messages, ({ topic }) => topic === "dates");
   if (details.length === 0) return [];
   const why =
-    "Each author chooses its own dates, and a clock can also be wrong by accident. The order of the messages does not rest on dates.";
-  const asked = { topic: "dates", question: "Do the authors' dates fit together?" } as const;
+    "Authors set the dates on their own messages, and a clock can also be wrong by accident. The order of the messages does not depend on these dates.";
+  const asked = { topic: "dates", question: "Are the authors' dates consistent?" } as const;
   return [{ ...asked, support: "partial", doubts, answer: `No, see ${which}`, details: [...details, why] }];
 }
 
@@ -188,7 +191,7 @@ function wording({ members }: VerifiedExport, messages: readonly ReportedMessage
       topic: "wording",
       support: "partial",
       doubts: alike === "" ? doubts : ["unclear-member", ...doubts],
-      question: "Can it be read as it looks?",
+      question: "Can the text be taken at face value?",
       answer: `Take care: ${answer.join(", and ")}`,
       details: alike === "" ? details : [...details, `${alike} are different members. Check who wrote each message.`],
     },
@@ -197,7 +200,7 @@ function wording({ members }: VerifiedExport, messages: readonly ReportedMessage
 
 /** Returns the finding on when the file existed, which is proven only if the server has timestamped it. */
 function time({ existedBefore }: VerifiedExport): Finding {
-  const asked = { topic: "time", question: "When did it exist?" } as const;
+  const asked = { topic: "time", question: "When was this file created?" } as const;
   return existedBefore === undefined
     ? {
         ...asked,
@@ -205,8 +208,8 @@ function time({ existedBefore }: VerifiedExport): Finding {
         doubts: ["undated"],
         answer: "Not proven",
         details: [
-          "The server did not date this file, or somebody removed the date.",
-          "So the file does not show whether a signer's device was already retired, for example because it was stolen.",
+          "The server did not timestamp this file, or someone removed the timestamp.",
+          "Without it, the file does not show whether a signer's device had already been retired, for example because it was stolen.",
         ],
       }
     : {
@@ -214,7 +217,7 @@ function time({ existedBefore }: VerifiedExport): Finding {
         support: "full",
         answer: `Before ${timeText(existedBefore)}, by the server's clock`,
         details: [
-          "The server is not a member, and dated the file without seeing its content. You trust its operator for this date.",
+          "The server is not a member of the conversation, and timestamped the file without seeing its contents. You are relying on the server's operator for this date.",
         ],
       };
 }
@@ -226,8 +229,8 @@ function server(isKeyTrusted: boolean): Finding {
     ? {
         ...asked,
         support: "full",
-        answer: "Yes, it matches the key or fingerprint that you gave",
-        details: ["That counts only if you did not take it from this file or from its sender."],
+        answer: "Yes, it matches the key or fingerprint you provided",
+        details: ["This counts only if you did not get the key or fingerprint from this file or its sender."],
       }
     : {
         ...asked,
@@ -235,7 +238,7 @@ function server(isKeyTrusted: boolean): Finding {
         doubts: ["unchecked-server"],
         answer: "Not checked yet",
         details: [
-          "The names and the date rest on the server, and a forger can run a server too. Get the real server's fingerprint from its operator or from another member, not from the sender of this file.",
+          "The names and the timestamp depend on the server, and a forger can run a server too. Get the real server's fingerprint from its operator or from another member, not from the sender of this file.",
         ],
       };
 }

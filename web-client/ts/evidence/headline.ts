@@ -45,15 +45,16 @@ export function provenText(result: VerifiedExport, isKeyTrusted: boolean): strin
 export function openEndText(result: VerifiedExport): string {
   const { complete, fromFirstPost } = result;
   if (!fromFirstPost) return "the file is only an excerpt";
-  if (complete.length === 0) return "nobody has confirmed that none follows";
+  if (complete.length === 0) return "no one has confirmed that there are no later messages";
   const waiting = complete.filter(hasMore);
   const silent = silentOf(result);
   const { postdated, stale } = misdatedOf(result);
   const reasons = [
     silent.length > 0 &&
-      `${whoText(silent, result)} ${silent.length === 1 ? "has" : "have"} not confirmed that none follows`,
+      `${whoText(silent, result)} ${silent.length === 1 ? "has" : "have"} not confirmed that there are no later messages`,
     waiting.length > 0 && `${whoText(waiting, result)} had unfinished messages`,
-    postdated.length + stale.length > 0 && "the confirmations that none follows do not fit the file's date",
+    postdated.length + stale.length > 0 &&
+      "the confirmations that there are no later messages do not match the file's date",
   ];
   return reasons.filter(Boolean).join(", and ");
 }
@@ -63,7 +64,7 @@ export function openEndText(result: VerifiedExport): string {
  * missing messages.
  */
 export function completenessText(result: VerifiedExport): string {
-  if (!result.fromFirstPost) return "Earlier and later messages may be missing. Ask for the whole export.";
+  if (!result.fromFirstPost) return "Earlier and later messages may be missing. Ask for the full export.";
   if (openEndText(result) === "") return `Complete as of ${timeText(confirmedAt(result))}.`;
   const silent = silentOf(result);
   const request = silent.length > 0 ? `Ask ${whoText(silent, result)} for their export.` : "Ask for a newer export.";

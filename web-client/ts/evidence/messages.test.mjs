@@ -47,7 +47,7 @@ for (const [name, posts, expected] of [
   [
     "is older than its author's previous one",
     [CHAT, ["eve", text("I cancel"), context(null, { at: NOW - 1e7 })]],
-    /for message 1/,
+    /earlier than message 1/,
   ],
   [
     "spreads a gap over its parts",
@@ -58,13 +58,13 @@ for (const [name, posts, expected] of [
   ["imitates a file, with a soft hyphen", [["eve", text("At\xadtaches a file of 9")]], /only looks like/],
   ["imitates a file, after a zero-width space", [["eve", text("\u200bAttaches a file of 9")]], /only looks like/],
   ["imitates a file, with other spaces", [["eve", text("\tAttaches\xa0a  file of 9")]], /only looks like/],
-  ["has a Cyrillic letter in a key", [["eve", data({ order: [{ "\u0430pproved": true }] })]], /look like others/],
-  ["has a Greek letter in a value", [["eve", data({ payee: "b\u03bfb" })]], /look like others/],
-  ["has a mathematical letter in a key", [["eve", data({ "\u{1d5ba}mount": 5 })]], /look like others/],
+  ["has a Cyrillic letter in a key", [["eve", data({ order: [{ "\u0430pproved": true }] })]], /look-alike letters/],
+  ["has a Greek letter in a value", [["eve", data({ payee: "b\u03bfb" })]], /look-alike letters/],
+  ["has a mathematical letter in a key", [["eve", data({ "\u{1d5ba}mount": 5 })]], /look-alike letters/],
   [
     "swaps two numbers with a letter that looks like an apostrophe",
     [["eve", text("Pay \u05f3 100 500")]],
-    /another order/,
+    /different order/,
   ],
   [
     "is ordinary writing in several scripts",
@@ -78,22 +78,26 @@ for (const [name, posts, expected] of [
     /^$/,
   ],
   ["was shown nothing", [CHAT, ["bob", text("Yes"), context(null)]], /^Written without seeing message 1\. That/],
-  ["was overtaken twice", [CHAT, OWN, OWN, CHAT, CHAT, OWN], /^Written without seeing message 4, .* up to 5\./],
-  ["follows a notice that was never certified", [CHAT, ["bob", text("Yes"), context(9)]], /not before it in this file/],
+  ["was overtaken twice", [CHAT, OWN, OWN, CHAT, CHAT, OWN], /^Written without seeing message 4, .* up to message 5\./],
+  [
+    "follows a notice that was never certified",
+    [CHAT, ["bob", text("Yes"), context(9)]],
+    /not appear above it in this file/,
+  ],
   [
     "replies to such a notice",
     [CHAT, ["bob", text("Yes"), context(1, { replyTo: hash(9) })]],
-    /^Answers a message which is not/,
+    /^Replies to a message that does not/,
   ],
   ["has no context, below two posts of another member", [CHAT, CHAT, ["bob", text("Yes")]], /as a reply to message 1/],
-  ["has no context, and is a reply", [CHAT, ["bob", text("Yes")]], /^Its author's app did not record which messages/],
+  ["has no context, and is a reply", [CHAT, ["bob", text("Yes")]], /^The author's app did not record which messages/],
   ["has no context, and is no reply", [CHAT, ["eve", text("Anybody?")]], /^$/],
   [
     "was shown two posts in the other order",
     [CHAT, CHAT, CHAT, CHAT, ["bob", text("Yes"), context(2, { announced: [hash(4), hash(3)] })]],
-    /^Its author's app showed the messages in the order 4, 3\. That/,
+    /^The author's app showed the messages in the order 4, 3\. That/,
   ],
-  ["has two contexts", [CHAT, ["bob", text("Yes"), context(null), context(1)]], /old, new or invalid/],
+  ["has two contexts", [CHAT, ["bob", text("Yes"), context(null), context(1)]], /older, newer or invalid/],
   ["is older than its author", [["bob", text("I cancel"), context(null, { at: 0 })]], /date is wrong/],
   ["is newer than the file", [["bob", text("I cancel"), context(null, { at: 2 * NOW })]], /date is wrong/],
 ]) {
@@ -131,7 +135,7 @@ test("clocks that differ by minutes, and a post that waited for the network, con
 });
 
 test("an author's date is not stated as a fact", () => {
-  assert.equal(report(CHAT)[0].written, "Its author dates it 21 October 2026, 12:00:00 UTC, which is not proven.");
+  assert.equal(report(CHAT)[0].written, "Dated 21 October 2026, 12:00:00 UTC by its author (not proven).");
 });
 
 test("a soft hyphen gets a mark in data, and none in a text", () => {
@@ -139,7 +143,7 @@ test("a soft hyphen gets a mark in data, and none in a text", () => {
   const [prose, value] = report(["eve", text(word)], ["eve", data(word)]);
   assert.deepEqual([prose.parts[0].text, prose.marks], ["Auftragsbestätigung", []]);
   assert.match(value.parts[0].text + value.marks[0].text, /⟨U\+00AD⟩.*hidden characters/);
-  assert.match(report(["eve", text("pay\xad\u0440al")])[0].marks[0].text, /look like others/);
+  assert.match(report(["eve", text("pay\xad\u0440al")])[0].marks[0].text, /look-alike letters/);
 });
 
 test("the harmless characters of pasted text are forgiven in a text, and nowhere else", () => {

@@ -71,47 +71,47 @@ export interface ReportedMessage {
 
 /**
  * The explanation of each way in which a post's content can mislead. Each text completes a sentence that starts with
- * "Has".
+ * "Contains".
  */
 const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
-  "hidden-text": "hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
+  "hidden-text":
+    "hidden characters, shown here between ⟨ and ⟩. Other apps may have displayed the message differently.",
   "file-name":
-    "a file whose name hides its ending, or had to be changed. Other programs may have shown or saved it differently.",
-  "look-alike": "letters that look like others. A program may have read another word than you do.",
+    "a file whose name disguises its type or had to be changed. Other apps may have displayed or saved it differently.",
+  "look-alike": "look-alike letters. Software may have read a different word from the one you see.",
   "swapped-numbers":
-    "numbers beside right-to-left characters. A screen can show them in another order than a program reads them.",
-  "wide-gap": "a wide gap between its parts. Other programs may have hidden what follows it.",
-  "foreign-part":
-    "a part for Conclave's programs that is old, new or invalid. Other programs may have shown it differently.",
-  "false-file": "text that only looks like a file. To a program it is none.",
+    "numbers next to right-to-left characters. They may appear on screen in a different order from the one software reads.",
+  "wide-gap": "a large blank space between its parts. Other apps may have hidden what comes after it.",
+  "foreign-part": "Conclave data in an older, newer or invalid format. Other apps may have displayed it differently.",
+  "false-file": "text that only looks like an attached file. Software does not treat it as one.",
 };
 
-const OWN_WORD = "That is its author's own word.";
+const OWN_WORD = "That is the author's own claim.";
 
 function markText(mark: PostMark, author: string, number: number): string {
   switch (mark.kind) {
     case "other-posts":
-      return `Messages before it changed after its author was shown them, or were too many to record. ${OWN_WORD} Ask ${author} what it answers.`;
+      return `Earlier messages changed after the author was shown them, or there were too many to record. ${OWN_WORD} Ask ${author} what they were replying to.`;
     case "missing":
-      return `Written after a message that is not before it in this file, and that may have been replaced or withdrawn. ${OWN_WORD} Ask ${author} what it answers.`;
+      return `Written after a message that does not appear above it in this file, and that may have been replaced or withdrawn. ${OWN_WORD} Ask ${author} what they were replying to.`;
     case "crossed": {
-      const more = mark.last === mark.first ? "" : `, and perhaps others up to ${mark.last}`;
+      const more = mark.last === mark.first ? "" : `, and possibly others up to message ${mark.last}`;
       return `Written without seeing message ${mark.first}${more}. ${OWN_WORD}`;
     }
     case "overtaking":
-      return `Written after message ${mark.first}, which is below it in this file. ${OWN_WORD}`;
+      return `Written after message ${mark.first}, which appears below it in this file. ${OWN_WORD}`;
     case "reordered":
-      return `Its author's app showed the messages in the order ${mark.order.join(", ")}. ${OWN_WORD}`;
+      return `The author's app showed the messages in the order ${mark.order.join(", ")}. ${OWN_WORD}`;
     case "unchecked":
       return `This check cannot tell whether ${author} was shown the messages before it.`;
     case "no-context":
       return mark.meant === undefined
-        ? "Its author's app did not record which messages it had shown, so this may not answer those above it."
-        : `May have been written before message ${number - 1}, as a reply to message ${mark.meant}. It does not say which.`;
+        ? "The author's app did not record which messages it had shown, so this may not be a reply to the ones above it."
+        : `May have been written before message ${number - 1}, as a reply to message ${mark.meant}. It does not say which message it answers.`;
     case "stray-reply":
-      return "Answers a message which is not before it in this file.";
+      return "Replies to a message that does not appear above it in this file.";
     case "disguise":
-      return `Has ${DISGUISE_TEXTS[mark.disguise]}`;
+      return `Contains ${DISGUISE_TEXTS[mark.disguise]}`;
   }
 }
 
@@ -124,7 +124,7 @@ function fileMark({ number, status, text }: ReportedFile): Mark {
 }
 
 function quote({ number, text, isShortened }: Quotation, author: string): ReportedMessage["repliesTo"] {
-  const warning = isShortened ? ". It is shortened here, so read all of it" : "";
+  const warning = isShortened ? " (shortened here, so read the full message)" : "";
   return { title: `In reply to message ${number}, from ${author}${warning}`, text };
 }
 
@@ -174,7 +174,7 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
       number,
       author,
       isRetired,
-      written: at === undefined ? undefined : `Its author dates it ${timeText(at)}, which is not proven.`,
+      written: at === undefined ? undefined : `Dated ${timeText(at)} by its author (not proven).`,
       repliesTo: typeof quotation === "object" ? quote(quotation, nameOf(quotation.author)) : undefined,
       parts,
       marks,

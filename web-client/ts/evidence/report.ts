@@ -48,7 +48,7 @@ const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
 export function checkReportOptions(options: CheckOptions): void {
   checkNames(options);
   const { files = [] } = options;
-  if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`files` is not an array of blobs");
+  if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`files` must be an array of blobs");
 }
 
 /** The result of {@link checkExport}. */

@@ -18,13 +18,13 @@ function doubtText({ state, since = "" }: SignerState, who: string): string | un
     case "active":
       return undefined;
     case "retired":
-      return `The device of ${who} was retired on ${timeText(since)}. That happens when its user signs out, but also when it is lost or stolen. This file does not prove that its signatures are older. A copy that the server dated earlier would.`;
+      return `The device of ${who} was retired on ${timeText(since)}. A device is retired when its user signs out, but also when it is lost or stolen. This file does not prove that the device's signatures were made before then. A copy with an earlier timestamp would.`;
     case "suspended":
-      return `The server's operator had suspended ${who}. This file does not prove that the signatures are older than that.`;
+      return `The server's operator had suspended ${who}. This file does not prove that the signatures were made before the suspension.`;
     case "unknown":
-      return `The server did not list ${who}. Its operator may have suspended that name, or restored an older backup.`;
+      return `The server did not list ${who}. Its operator may have suspended that name or restored an older backup.`;
     case "unstated":
-      return `The date does not say whether ${who} was retired or suspended. Somebody with a stolen key would leave that out.`;
+      return `The timestamp does not say whether ${who} was retired or suspended. Someone using a stolen key would leave that out.`;
   }
 }
 
@@ -35,13 +35,15 @@ function doubtText({ state, since = "" }: SignerState, who: string): string | un
 export function statesFinding({ states, existedBefore, members }: VerifiedExport): Finding[] {
   if (existedBefore === undefined) return [];
   const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
-  const asked = { topic: "states", question: "Were the signers still in use?" } as const;
+  const asked = { topic: "states", question: "Were all the signers still active?" } as const;
   const doubted = states.filter(({ state }) => state !== "active");
   if (doubted.length === 0) {
     const details = [
-      "None was retired or suspended when the server dated this file. The file does not show a later retirement, or a theft that nobody had reported yet.",
+      "None had been retired or suspended when the server timestamped this file. The file does not show a later retirement, or a theft that had not yet been reported.",
     ];
-    return [{ ...asked, support: "full", answer: `Yes, on ${timeText(existedBefore)}, by the server's word`, details }];
+    return [
+      { ...asked, support: "full", answer: `Yes, on ${timeText(existedBefore)}, according to the server`, details },
+    ];
   }
   // The verdict box shows a finding's answer without its details, so a retirement is mentioned in both.
   const names = doubted.map(({ agent, state, since = "" }) =>
@@ -49,7 +51,7 @@ export function statesFinding({ states, existedBefore, members }: VerifiedExport
   );
   const answer = `Not proven for ${listText(names)}`;
   const details = [
-    `The server dated this file on ${timeText(existedBefore)}.`,
+    `The server timestamped this file on ${timeText(existedBefore)}.`,
     ...states.flatMap((signer) => doubtText(signer, nameOf(signer.agent)) ?? []),
   ];
   return [{ ...asked, support: "none", doubts: ["inactive-signer"], answer, details }];

@@ -28,7 +28,9 @@ function messageText({
     ...parts.flatMap(({ text }) => framed(text)),
     ...(repliesTo === undefined ? [] : [`${repliesTo.title}:`, ...framed(repliesTo.text)]),
     ...marks.map(({ isWarning, text }) => `${isWarning ? "Warning" : "Note"}: ${text}`),
-    ...(isRetired ? ["Warning: Its author was retired or suspended when the server dated this file."] : []),
+    ...(isRetired
+      ? ["Warning: The author's device was retired, or their name suspended, before the server timestamped this file."]
+      : []),
     [written, signers].filter(Boolean).join(" "),
   ].join("\n  ");
 }

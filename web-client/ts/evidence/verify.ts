@@ -229,7 +229,7 @@ export async function verify(
     for (;;) {
       const { done, value } = await abortable(chunks.next(), signal);
       if (done === true) break;
-      if (!isBytes(value)) throw invalidOptions("the file does not consist of bytes");
+      if (!isBytes(value)) throw invalidOptions("the file must consist of bytes");
       let start = 0;
       for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
         const line = buffer.end(value.subarray(start, end));
@@ -364,7 +364,7 @@ class Collector {
 /** Returns the Registry's key as canonical JSON. Throws `invalid-options` if `key` is not a JWK. */
 function keyText(key: Ed25519Jwk): string {
   if (typeof key === "string") {
-    throw invalidOptions("a thumbprint verifies no signature: give the Registry's key itself, as a JWK");
+    throw invalidOptions("a thumbprint cannot verify signatures: pass the Registry's key itself, as a JWK");
   }
   const json = keyJson(key);
   if (json === undefined) throw invalidOptions("`registryKey` is not a key");
@@ -383,7 +383,7 @@ function chunksOf(file: ExportFile): Chunks {
     if ("getReader" in file) return streamed(file);
     if (Symbol.asyncIterator in file) return file[Symbol.asyncIterator]();
   }
-  throw invalidOptions("the file is not a Blob, a text, bytes, or a stream or iterable of bytes");
+  throw invalidOptions("the file must be a Blob, a string, bytes, or a stream or iterable of bytes");
 }
 
 async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined, undefined> {

@@ -48,32 +48,32 @@ export interface Explanation {
  */
 const REASON_LENGTH_MAX = 160;
 
-const REJECTION = "Do not rely on this file. Ask the sender for the original, or another member for their export.";
+const REJECTION = "Do not rely on this file. Ask the sender for the original, or ask another member for their export.";
 
 /** The headline, summary and advice for each verification problem. The advice defaults to `REJECTION`. */
 const PROBLEMS: Record<ExportProblem, readonly [headline: string, summary: string, advice?: string]> = {
   malformed: [
     "This file cannot be read as a conversation",
-    "It is another kind of file, or it was damaged. Wrapping its lines or adding text to it is enough to damage it.",
+    "It is a different kind of file, or it has been damaged. Even adding line breaks or text is enough to damage it.",
   ],
   "older-format": [
     "This file is too old for this checker",
-    "It is in a format that Conclave no longer reads, or was changed to look so.",
+    "It is in a format that Conclave no longer reads, or has been altered to look that way.",
     "Ask for a new export.",
   ],
   "newer-format": [
     "This file is too new for this checker",
-    "It is in a later format, or was changed to look so.",
+    "It is in a newer format, or has been altered to look that way.",
     "Check it with a newer release of Conclave.",
   ],
   "other-registry": [
     "The server does not match",
-    "The names in this file were not issued with the expected server key. The file comes from another server, or is forged.",
-    "Check the fingerprint for a typing mistake. If it is correct, do not rely on this file.",
+    "The names in this file were not issued by the server you expected. The file comes from a different server, or is forged.",
+    "Check the fingerprint for typing mistakes. If it is correct, do not rely on this file.",
   ],
   cut: [
-    "This file is cut short",
-    "Its ending is missing, so messages may be missing too. A download may have stopped early, or somebody removed the last lines.",
+    "This file has been cut short",
+    "Its ending is missing, so messages may be missing too. The download may have been interrupted, or someone may have removed the last lines.",
   ],
   "posts-removed": [
     "Messages were removed from this file",
@@ -84,46 +84,46 @@ const PROBLEMS: Record<ExportProblem, readonly [headline: string, summary: strin
     "The statement that the conversation ends here was changed, or copied from another file.",
   ],
   "foreign-timestamp": [
-    "This file's date does not belong to it",
-    "The date was changed or copied from another file, or the file was changed after the server dated it.",
+    "This file's timestamp does not belong to it",
+    "The timestamp was changed or copied from another file, or the file was changed after the server timestamped it.",
   ],
   "out-of-order": ["Parts of this file were removed or moved", "One line does not follow from the line before it."],
   altered: ["This file was changed", "Its content does not match what was signed."],
 };
 
 const LIMITS = [
-  "Who is behind a name. One party can have several. A name belongs to the person or program that has its key, and the server's operator can issue any name.",
+  "Who is behind a name. One party can use several names. A name belongs to whichever person or program holds its key, and the server's operator can issue any name.",
   "That a message is true, or that the others read it or agree with it. Their software signs and stores messages automatically.",
-  "When each message was written. A time beside a message is only its author's word.",
-  "That no key was stolen. A file cannot show that a device was retired after its date.",
+  "When each message was written. The time shown with a message is only its author's claim.",
+  "That no key was stolen. A file cannot show whether a device was retired after the file was timestamped.",
   "What was said later, or in other conversations.",
 ];
 
 const REPAIRS: Record<Repair, string> = {
-  encoding: "another text encoding",
-  "line-ends": "changed line ends",
+  encoding: "a different text encoding",
+  "line-ends": "changed line endings",
   "empty-lines": "added empty lines",
   spaces: "spaces around lines",
 };
 
 const TIDIED =
-  "Soft hyphens and the like, as in pasted text, are not shown. They change no word for a reader, but a program may not have recognized such a word.";
+  "Invisible characters that are common in pasted text, such as soft hyphens, are not shown. They do not change how a word reads, but software may not have recognised a word that contains one.";
 
 function repairRemarks(repairs: Iterable<Repair>): string[] {
   const undone = Array.from(repairs, (repair) => REPAIRS[repair]).join(", ");
-  return undone === "" ? [] : [`Harmless damage was undone first (${undone}), and the restored file was checked.`];
+  return undone === "" ? [] : [`The file had harmless damage (${undone}), which was repaired before the check.`];
 }
 
 /** Returns the last sentence of a valid file's summary. */
 const trustText = (isKeyTrusted: boolean): string =>
   isKeyTrusted
-    ? "The file comes from the server that you expected."
+    ? "The file comes from the server you expected."
     : "The fingerprint is a short code that identifies the server.";
 
 function adviceOf(result: VerifiedExport, messages: readonly ReportedMessage[], doubts: readonly Doubt[]): string[] {
   if (doubts.includes("wrong-file")) return ["Do not rely on the supplied file. Ask the sender for the original."];
   if (doubts.includes("unchecked-server"))
-    return ["Compare the server's fingerprint. Until then, anybody could have made this file."];
+    return ["Compare the server's fingerprint. Until you do, assume that anyone could have made this file."];
   const caution = cautionText(
     messages,
     doubts.filter((doubt) => severityOf([doubt]) === "warning"),
@@ -147,9 +147,9 @@ export function explainProblem(problem: ExportProblem): Explanation {
 export function explainMissingKey(): Explanation {
   return {
     headline: "This file cannot be checked without a key",
-    advice: ["Ask for a new export, or get the server's whole key from a member that you trust."],
+    advice: ["Ask for a new export, or get the server's full key from a member you trust."],
     summary:
-      "It does not name its server: it is a bare history or an excerpt, or its first line was removed. A fingerprint is not enough.",
+      "It does not say which server it comes from, because it is a bare history or an excerpt, or its first line was removed. A fingerprint is not enough to check it.",
     ...UNCHECKED,
   };
 }
@@ -168,7 +168,7 @@ export function explainExport(
   }
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
-  const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
+  const contents = `The file contains ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
   return {
     headline: provenText(result, isKeyTrusted) + doubtsText(findings, result),
     advice: adviceOf(result, messages, findings.flatMap(doubtsOf)),

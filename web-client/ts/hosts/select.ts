@@ -79,9 +79,9 @@ export function selectHost({
     return namedOn(host, storageName);
   }
   if (files === undefined)
-    throw invalidOptions("`store` names a file, which needs Node, Bun or Deno: use `storageName` in a browser");
+    throw invalidOptions("`store` is a file path, which requires Node, Bun or Deno: use `storageName` in a browser");
   if (storageName !== undefined && store !== ":memory:")
-    throw invalidOptions("pass either a file as `store`, or `storageName`");
+    throw invalidOptions("pass either a file as `store` or a `storageName`, not both");
   const isPath = isUrl(store) ? store.protocol === "file:" : typeof store === "string" && store !== "";
   if (!isPath) throw invalidOptions("`store` is neither a path nor a `file:` URL");
   files.require();

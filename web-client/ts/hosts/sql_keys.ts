@@ -38,7 +38,7 @@ export function encodeKey(key: Key): Uint8Array {
       end += 2 + encoder.encodeInto(part, bytes.subarray(end + 1)).written;
     } else {
       if (!Number.isSafeInteger(part) || part < 0)
-        throw new ConclaveError("persistence-failed", `a key contains ${part}`);
+        throw new ConclaveError("persistence-failed", `a key contains the invalid number ${part}`);
       bytes[end] = NUMBER;
       new DataView(bytes.buffer).setBigUint64(end + 1, BigInt(part));
       end += 1 + NUMBER_BYTES;

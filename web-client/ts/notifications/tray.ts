@@ -170,7 +170,7 @@ function checked(describe: () => PostDescription): (PostDescription & { navigate
     const { title, body, navigate: given } = describe();
     const navigate = given === undefined ? given : new URL(given, scope.registration.scope).href;
     if (navigate !== undefined && !isOwnPage(navigate))
-      throw new TypeError("a notification's `navigate` is not in the service worker's origin");
+      throw new TypeError("a notification's `navigate` URL must be on the service worker's origin");
     return { title, body: body.slice(0, BODY_LENGTH_MAX), navigate };
   } catch (thrown) {
     reportError(thrown);

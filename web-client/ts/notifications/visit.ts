@@ -44,7 +44,10 @@ export async function visit(
   const endpoint = await openExisting(options, AbortSignal.timeout(PHASE_MS));
   if (endpoint === undefined) {
     await tray.unsubscribe();
-    throw new ConclaveError("not-found", "this browser has no such agent any more, so its subscription has been ended");
+    throw new ConclaveError(
+      "not-found",
+      "the agent no longer exists in this browser, so its push subscription was cancelled",
+    );
   }
   try {
     const signal = AbortSignal.timeout(PHASE_MS);
@@ -57,7 +60,7 @@ export async function visit(
     await fetchAndShow({});
     if (endpoint.state.connection.isRetired) {
       await tray.unsubscribe();
-      throw new ConclaveError("not-found", "this device is retired, so its subscription has been ended");
+      throw new ConclaveError("not-found", "this device is retired, so its push subscription was cancelled");
     }
     if (endpoint.state.posts.length > 0) await fetchAndShow({ quietMs: UNFINISHED_QUIET_MS });
     await tray.tidy();

@@ -28,9 +28,9 @@ function refuseLongWait(category: string, delayMs: number, waitedMs: number): vo
   const retry = `retry in ${Math.ceil(delayMs / 1000)} s`;
   const options = { retryable: true };
   if (category === "file_storage")
-    throw new ConclaveError("resource-exhausted", `this caller has used up its budget for files; ${retry}`, options);
+    throw new ConclaveError("resource-exhausted", `this caller has used up its file storage budget; ${retry}`, options);
   if (category === "file_capacity")
-    throw new ConclaveError("resource-exhausted", "the deployment has no room for more files", options);
+    throw new ConclaveError("resource-exhausted", "the deployment's file storage is full", options);
   if (waitedMs + delayMs > LIMIT_WAIT_MS_MAX)
     throw new ConclaveError("resource-exhausted", `this caller has made too many calls; ${retry}`, options);
 }

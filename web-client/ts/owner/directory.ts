@@ -56,7 +56,7 @@ export async function listAgents(
   } catch (cause) {
     const end = unexpectedEnd(cause);
     const code = credentialCodeOf(end) ?? "network-unavailable";
-    throw new ConclaveError(code, `the agents can not be listed: ${explain(end)}`, {
+    throw new ConclaveError(code, `failed to list the agents: ${explain(end)}`, {
       cause,
       retryable: code !== "unauthenticated",
     });

@@ -132,7 +132,7 @@ export class EventHub {
   }
 
   quarantined(address: string, damage: string | undefined): void {
-    const why = damage ?? "the object was reset each time that it was loaded";
+    const why = damage ?? "the object was reset on every attempt to load it";
     const code = damage === undefined ? "resource-exhausted" : "corrupt";
     this.#lazy?.onError(new ConclaveError(code, `the conversation ${address} is quarantined for a day: ${why}`));
   }

@@ -245,7 +245,7 @@ export class Feed {
   async #readInstance(signal: AbortSignal, named?: string): Promise<boolean> {
     const instance = named ?? (await this.#ask(GET_INSTANCE, { signal }));
     signal.throwIfAborted();
-    if (instance === "") throw new Error("the deployment names no Router instance");
+    if (instance === "") throw new Error("the deployment returned no Router instance id");
     if (instance === this.#instance) return false;
     if (this.#instance !== "") this.#rewind();
     this.#instance = instance;

@@ -324,7 +324,7 @@ export class LocalEndpoint {
     if (!Object.hasOwn(OPERATIONS, name)) {
       throw new ConclaveError(
         "store-locked",
-        `the tab that owns this store runs a release without the operation ${name}`,
+        `the tab that owns this store is running a release that does not support ${name}`,
       );
     }
     const run = OPERATIONS[name as Operation] as (context: Context, args: readonly unknown[]) => unknown;

@@ -16,7 +16,7 @@ export function withStoreNamed(error: unknown, name: string, host: Host, store: 
     error.code,
     place === undefined
       ? `${error.message}. The store is "${store}"`
-      : `the name ${name} belongs to another key than the one in ${place}. If the name is yours, pass its file as \`store\`. ` +
-          "Otherwise choose another `name`, and another `store` if you gave one",
+      : `the name ${name} is registered to a different key from the one in ${place}. If the name is yours, pass its file as \`store\`. ` +
+          "Otherwise choose another `name`, and another `store` if you specified one",
   );
 }

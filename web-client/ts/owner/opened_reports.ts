@@ -68,7 +68,9 @@ export class OpenedReports {
         // retired, which ends this loop.
         const end = unexpectedEnd(thrown);
         if (end.isFromServer && (end.code === "not-found" || end.code === "permission-denied"))
-          connection.log.warn("the Registry does not list this device, so it gets no posts", { reason: explain(end) });
+          connection.log.warn("the Registry does not list this device, so it will not receive posts", {
+            reason: explain(end),
+          });
         failures += 1;
         await pause(delayAfter(failures, RETRY_MS_MAX), backoff.signal);
       }

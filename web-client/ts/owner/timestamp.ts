@@ -32,6 +32,6 @@ export async function fetchTimestamp(
     time,
     version: 4,
   });
-  if (!isTrusted(line)) throw new Error("its answer is not signed with the trusted key");
+  if (!isTrusted(line)) throw new Error("its response is not signed with the trusted key");
   return line;
 }

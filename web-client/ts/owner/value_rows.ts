@@ -108,7 +108,10 @@ export async function writeValue(
     const total = (storeBytes?.() ?? Number(rowText(used?.[0]))) + growth;
     if (growth > 0 && total > bytesMax) {
       const limited = storeBytes ? "the store" : "the values";
-      throw new ConclaveError("quota-exceeded", `${limited} may have ${bytesMax} bytes in all: delete some values`);
+      throw new ConclaveError(
+        "quota-exceeded",
+        `${limited} cannot exceed ${bytesMax} bytes in total: delete some values`,
+      );
     }
     after = json;
     const changes = writes.map(changeOf);

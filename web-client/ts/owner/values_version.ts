@@ -65,12 +65,12 @@ interface Refusal {
 export function refusalOf(stored: ValuesVersion | undefined): Refusal | undefined {
   if (stored === undefined) return undefined;
   if (stored.version > currentValuesVersion()) {
-    const message = `a newer release wrote this store (values of version ${stored.version}): update the package`;
+    const message = `a newer release wrote this store (values version ${stored.version}): update the package`;
     return { code: "newer-schema", message };
   }
   const finished = finishedVersion(stored);
   if (finished < VALUES_BASELINE) {
-    const message = `this store (values of version ${finished}) is older than any that this release opens: keep it, and open it with the release that wrote it`;
+    const message = `this store (values version ${finished}) is too old for this release: keep it, and open it with the release that wrote it`;
     return { code: "pre-reset", message };
   }
   return undefined;

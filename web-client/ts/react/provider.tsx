@@ -82,7 +82,7 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
 /** Returns the provider's session without subscribing to its state. @internal */
 export function useProvidedSession(): Session {
   const session = useContext(SessionContext);
-  if (session === undefined) throw invalidOptions("this hook needs a <ConclaveProvider> above it");
+  if (session === undefined) throw invalidOptions("this hook must be used inside a <ConclaveProvider>");
   return session;
 }
 

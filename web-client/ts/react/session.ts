@@ -117,7 +117,8 @@ export class Session {
     (this.#resetting ??= this.#reset().finally(() => (this.#resetting = undefined)));
 
   async #reset(): Promise<void> {
-    if (this.#opener.reset === undefined) throw invalidOptions("reset an `endpoint` with `Endpoint.reset`");
+    if (this.#opener.reset === undefined)
+      throw invalidOptions("an endpoint passed as a prop must be reset with `Endpoint.reset`");
     const endpoint = this.#opened;
     let isWanted = this.#cancel !== undefined;
     // Otherwise the chat would keep showing this agent's draft.

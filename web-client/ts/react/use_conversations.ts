@@ -47,7 +47,7 @@ function actionsOf(
 ): ConversationActions {
   const open = (): ConversationView => {
     if (view === undefined)
-      throw error ?? new ConclaveError("closed", "the conversation is not open: wait for `isLoading` to end");
+      throw error ?? new ConclaveError("closed", "the conversation is not open: wait until `isLoading` is false");
     return view;
   };
   return {

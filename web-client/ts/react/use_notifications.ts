@@ -72,7 +72,7 @@ const notAllowed = (): ConclaveError =>
  */
 async function register(script: string): Promise<ServiceWorkerRegistration> {
   const failure = (cause?: unknown) =>
-    new ConclaveError("module-unavailable", `the service worker ${script} does not start`, { cause });
+    new ConclaveError("module-unavailable", `the service worker ${script} failed to start`, { cause });
   const registration = await navigator.serviceWorker.register(script, { type: "module" }).catch((thrown: unknown) => {
     throw failure(thrown);
   });
@@ -144,7 +144,8 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
     error: connection.status === "failed" ? connection.error : attempt?.error,
     async enable() {
       if (endpoint === undefined) throw connection.error ?? new ConclaveError("closed", "the endpoint is not open");
-      if (available === undefined) throw new ConclaveError("unimplemented", "this browser has no Web Push here");
+      if (available === undefined)
+        throw new ConclaveError("unimplemented", "Web Push is not available in this browser");
       if ((await Notification.requestPermission()) !== "granted") throw notAllowed();
       await subscribe(available, await register(script));
     },

@@ -69,7 +69,7 @@ export const partyOf = (endpoint: { readonly user: UserAddress | undefined; read
  * @throws `invalid-address` if the value does not have the form `agent:NAME`.
  */
 export function checkAgent(agent: AgentAddress): void {
-  if (!isAgent(agent)) throw new ConclaveError("invalid-address", "an agent's address is `agent:NAME`");
+  if (!isAgent(agent)) throw new ConclaveError("invalid-address", "an agent's address must be `agent:NAME`");
 }
 
 /**
@@ -79,5 +79,5 @@ export function checkAgent(agent: AgentAddress): void {
  */
 export function checkAddress(address: Address): void {
   if (typeof address !== "string" || !/^(?:agent|group):/.test(address))
-    throw new ConclaveError("invalid-address", "a conversation's address is `agent:NAME` or `group:NAME,NAME`");
+    throw new ConclaveError("invalid-address", "a conversation's address must be `agent:NAME` or `group:NAME,NAME`");
 }

@@ -11,7 +11,7 @@ const isSend = (operation: string): boolean => operation === "send" || operation
 
 /** Creates the error for a call that would exceed {@link IN_FLIGHT_MAX}. */
 export function tooManyCalls(operation: string): ConclaveError {
-  const message = `this tab has ${IN_FLIGHT_MAX} calls open, as many as it may`;
+  const message = `this tab has reached the limit of ${IN_FLIGHT_MAX} pending calls`;
   const options = { retryable: true };
   if (isSend(operation) || operation === "choose")
     return new ConclaveError("certification-unavailable", message, options);
@@ -60,7 +60,7 @@ export class Ended {
     if (wasSent && isSend(operation)) {
       return new ConclaveError(
         "delivery-pending",
-        `if the post was stored, it is sent when the agent is opened again: ${reason}`,
+        `if the post was stored, it will be sent when the agent is reopened: ${reason}`,
         { cause },
       );
     }

@@ -186,7 +186,7 @@ describe("an RPC client of the owner", () => {
     const waiting = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", []));
     const refusal = await rpc.call("send", []).catch((error) => error);
     assert.ok(refusal instanceof ConclaveError && refusal.retryable);
-    assert.match(refusal.message, /this tab has 1024 calls open/);
+    assert.match(refusal.message, /this tab has reached the limit of 1024 pending calls/);
     assert.equal(endpoint.asked.length, IN_FLIGHT_MAX);
     endpoint.asked[0].resolve(undefined);
     await waiting[0];
@@ -213,7 +213,7 @@ describe("an RPC client of the owner", () => {
     await Promise.allSettled(given);
     const refused = await rpc.call("history", []).catch((error) => error);
     assert.ok(refused instanceof ConclaveError && refused.retryable, String(refused));
-    assert.match(refused.message, /this tab has 1024 calls open/);
+    assert.match(refused.message, /this tab has reached the limit of 1024 pending calls/);
     endpoint.asked[0].reject("enough");
     await turn();
     const taken = rpc.call("history", []);

@@ -38,7 +38,7 @@ export function agentField({ agent, isShared }: Sharing): string {
 export function refusalIn(field: string, own: AgentIdentity): ConclaveError | undefined {
   if (field === NOT_SHARED) return locked();
   if (field === TOO_MANY_TABS)
-    return locked(`the tab that owns this agent's store serves ${TABS_MAX} others, as many as it can`);
+    return locked(`the tab that owns this agent's store has reached the limit of ${TABS_MAX} connected tabs`);
   let theirs: Partial<AgentIdentity> | null;
   try {
     theirs = JSON.parse(field) as Partial<AgentIdentity> | null;

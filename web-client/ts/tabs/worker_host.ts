@@ -145,7 +145,7 @@ export async function runInWorker(
   } catch (cause) {
     // The script is cross-origin, or the page's security policy forbids it.
     release();
-    throw workerUnavailable("can not be started", cause);
+    throw workerUnavailable("cannot be started", cause);
   }
   const { port1: port, port2: theirs } = new MessageChannel();
   const { promise: failed, reject: fail } = new Deferred<never>();
@@ -161,7 +161,7 @@ export async function runInWorker(
       hasStarted = true;
       clearTimeout(startTimer);
       // From here on, the release of this lock is the only sign that the worker has died.
-      onReleased(workerLockName(page), opening.signal, () => fail(workerUnavailable("has ended")));
+      onReleased(workerLockName(page), opening.signal, () => fail(workerUnavailable("has stopped")));
     }
     if (data.kind === "tab-channel" || data.kind === "store-channel") pageEnd.receive(data, sendToWorker);
     else if (data.kind === "ready") ready.resolve();
@@ -181,10 +181,10 @@ export async function runInWorker(
       port.postMessage(answer);
     }
   };
-  if (failedEarly.has(worker)) fail(workerUnavailable("can not be loaded"));
+  if (failedEarly.has(worker)) fail(workerUnavailable("cannot be loaded"));
   worker.addEventListener("error", () => {
     // Errors after the worker has started are not load failures, so ignore them.
-    if (!hasStarted) fail(workerUnavailable("can not be loaded"));
+    if (!hasStarted) fail(workerUnavailable("cannot be loaded"));
   });
   const discard = (): void => {
     stopWatchingPage();
@@ -215,7 +215,7 @@ export async function runInWorker(
     };
     // Start the timeout only now, so that a slow download of the wasm module does not count against the worker.
     startTimer = setTimeout(
-      () => fail(workerUnavailable(`said nothing for ${WORKER_WAIT_MS / 1000} s`)),
+      () => fail(workerUnavailable(`did not respond within ${WORKER_WAIT_MS / 1000} s`)),
       WORKER_WAIT_MS,
     );
     if ("port" in worker) worker.port.start();
@@ -226,7 +226,7 @@ export async function runInWorker(
     if (!signal.aborted || !hasStarted) closed.resolve();
     await close();
     throw isError(thrown) && thrown.name === "DataCloneError"
-      ? new ConclaveError("invalid-options", "`wasm` can not be handed to a worker in this form", { cause: thrown })
+      ? new ConclaveError("invalid-options", "`wasm` cannot be passed to a worker in this form", { cause: thrown })
       : thrown;
   } finally {
     clearTimeout(startTimer);

@@ -30,7 +30,7 @@ import {
 import type { ValueCache } from "./value_cache.js";
 
 /** The timeout for a Registry lookup, including any time spent waiting out a rate limit. */
-const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
+const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("the lookup timed out") };
 /**
  * How long after a failed lookup stored lists are served without retrying. This matters because a view checks many
  * posts in quick succession.
@@ -216,7 +216,7 @@ export class Directory {
   async accept(agent: AgentAddress): Promise<void> {
     checkAgent(agent);
     const user = await this.userOf(agent);
-    if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
+    if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is not a device`);
     await this.devices(user, Infinity, agent);
     await this.#values.update<DeviceList>(listKey(user), (list) => list && withAccepted(list, agent));
     // In a Durable Object, the messages held back from this device are available only while their conversation is
@@ -376,5 +376,5 @@ export function isLookupFailure(thrown: unknown): boolean {
 }
 
 function untrusted(agent: string): ConclaveError {
-  return new ConclaveError("registry-untrusted", `the Registry's answer does not match the signed card of ${agent}`);
+  return new ConclaveError("registry-untrusted", `the Registry's response does not match the signed card of ${agent}`);
 }

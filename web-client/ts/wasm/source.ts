@@ -15,7 +15,7 @@ export type WasmSource = URL | string | Response | BufferSource | WebAssembly.Mo
 
 /** The wasm module's specifier in the package's `exports`. */
 const EXPORTED = "@conclave/client/conclave_web_client_bg.wasm";
-const ADVICE = `Copy ${EXPORTED} to that place, or pass its address or its bytes as the option \`wasm\``;
+const ADVICE = `Copy ${EXPORTED} to that location, or pass its URL or bytes as the \`wasm\` option`;
 const SERVER_ADVICE = `${ADVICE}. If this is Vite's dev server, just add \`optimizeDeps: { exclude: ["@conclave/client"] }\` to vite.config`;
 
 /** The magic number and version that start every wasm module. On their own, they form the smallest valid module. */
@@ -38,16 +38,16 @@ interface NodeProcess {
  * @throws {@link ConclaveError} `module-unavailable`, retryable if a download failed.
  */
 export async function compileModule(wasm: WasmSource | undefined): Promise<WebAssembly.Module> {
-  if (typeof WebAssembly === "undefined") throw unavailable("WebAssembly is missing or switched off here");
+  if (typeof WebAssembly === "undefined") throw unavailable("WebAssembly is unavailable or disabled");
   if (wasm === undefined) return fromDefaultPlace();
   if (typeof wasm === "string" || isUrl(wasm)) return fromAddress(String(wasm));
-  if (isResponse(wasm)) return fromResponse(wasm, "the response in the option `wasm`");
-  return isModule(wasm) ? wasm : fromBytes(wasm as BufferSource, "the option `wasm`");
+  if (isResponse(wasm)) return fromResponse(wasm, "the response in the `wasm` option");
+  return isModule(wasm) ? wasm : fromBytes(wasm as BufferSource, "the `wasm` option");
 }
 
 /** Creates the error for a wasm module that compiles but does not match this release's JavaScript. */
 export function mismatch(cause: unknown): ConclaveError {
-  return unavailable(`it does not start (${describeError(cause)}). Use the file ${EXPORTED} of this release`, cause);
+  return unavailable(`it failed to start (${describeError(cause)}). Use the ${EXPORTED} from this release`, cause);
 }
 
 async function fromDefaultPlace(): Promise<WebAssembly.Module> {
@@ -65,8 +65,8 @@ function defaultAddress(): string {
   try {
     return moduleAddress();
   } catch (cause) {
-    const advice = `Pass the address or the bytes of ${EXPORTED} as the option \`wasm\``;
-    throw unavailable(`this bundle has no \`import.meta.url\` to find it by. ${advice}`, cause);
+    const advice = `Pass the URL or bytes of ${EXPORTED} as the \`wasm\` option`;
+    throw unavailable(`this bundle has no \`import.meta.url\` to locate it. ${advice}`, cause);
   }
 }
 
@@ -99,7 +99,7 @@ async function fromAddress(address: string): Promise<WebAssembly.Module> {
   } catch (cause) {
     // An Electron window also has Node, but there the path may be relative to the page.
     if (isPath && "location" in globalThis && "document" in globalThis) return download(address);
-    throw unavailable(`${address} can not be read (${describeError(cause)}). ${ADVICE}`, cause);
+    throw unavailable(`${address} cannot be read (${describeError(cause)}). ${ADVICE}`, cause);
   }
   return fromBytes(bytes, address);
 }
@@ -156,16 +156,17 @@ function isForbidden(): Promise<boolean> {
 }
 
 async function compileFailure(place: string, cause: unknown): Promise<ConclaveError> {
-  if (await isForbidden()) return unavailable("the page's policy lacks 'wasm-unsafe-eval' in `script-src`", cause);
-  const problem = `${place} does not compile (${describeError(cause)}): it is another file, or the runtime is too old`;
+  if (await isForbidden())
+    return unavailable("the page's security policy needs 'wasm-unsafe-eval' in `script-src`", cause);
+  const problem = `${place} does not compile (${describeError(cause)}): it is the wrong file, or the runtime is too old`;
   return unavailable(`${problem}. ${ADVICE}`, cause);
 }
 
 function downloadFailure(place: string, cause: unknown): ConclaveError {
-  const advice = "The option `wasm` selects another address";
+  const advice = "Use the `wasm` option to load it from another URL";
   return unavailable(`the download of ${place} failed: ${describeError(cause)}. ${advice}`, cause, true);
 }
 
 function unavailable(why: string, cause?: unknown, retryable = false): ConclaveError {
-  return new ConclaveError("module-unavailable", `the wasm module can not be loaded: ${why}`, { cause, retryable });
+  return new ConclaveError("module-unavailable", `the wasm module cannot be loaded: ${why}`, { cause, retryable });
 }

@@ -90,7 +90,7 @@ export class Experiments {
     return section(
       "Experiments",
       experiment(
-        "Somebody is away",
+        "Someone is away",
         "A post needs 3 of the 4 members. Try it with one missing, then with two.",
         absences,
       ),
@@ -106,11 +106,11 @@ export class Experiments {
         ],
       ),
       experiment(
-        "The server dies",
-        "Others use this server, so we only cut your link. To the members it looks the same.",
+        "The server goes down",
+        "Other people use this server, so we only cut your link to it. To the members, it looks the same.",
         [cut],
       ),
-      experiment("Somebody lies", "Ben sends a post in your name, through the real server.", lies),
+      experiment("Someone lies", "Ben sends a post in your name, through the real server.", lies),
     );
   }
 
@@ -121,7 +121,7 @@ export class Experiments {
     const away = this.#away().map((role) => PARTS[role].label);
     if (away.length === 0) return "";
     if (away.length === 1)
-      return `${listed(away)} is away. 3 of 4 members are enough: write a post, and it is certified all the same.`;
+      return `${listed(away)} is away. 3 of 4 members are enough, so write a post and it will still be certified.`;
     return `${listed(away)} are away. 2 of 4 are too few, because two halves could certify different histories.`;
   }
 
@@ -139,7 +139,7 @@ export class Experiments {
       this.#render();
     });
     this.onRemark?.(
-      "Ben wrote while you were offline, and has left. You can read it all. Posts with a dashed line are certified when he returns.",
+      "Ben wrote while you were offline, and has now left. You can read everything he wrote. Posts with a dashed line will be certified when he returns.",
     );
   }
 

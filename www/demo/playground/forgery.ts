@@ -68,7 +68,7 @@ export class Forgeries {
       element(
         "p",
         { class: "hint" },
-        "Each member checks for itself. A refused post gets no signature, and enters no history.",
+        "Each member checks for itself. A refused post is never signed or added to the history.",
       ),
     );
   }

@@ -190,10 +190,10 @@ function onSuspend(release: () => void): () => void {
 /** Keeps the playground in one window. A second window would take over each member that the first sends away. */
 function lock(): Promise<() => void> {
   return new Promise((resolve, reject) => {
-    if (!isSecureContext) throw new Error("This page must be opened over https or on localhost.");
+    if (!isSecureContext) throw new Error("This page must be opened over HTTPS or on localhost.");
     const signal = AbortSignal.timeout(LOCK_WAIT_MS);
     const taken = new Error(
-      "Your room is open in another window. Close it there, or choose a name here to be a second person.",
+      "Your room is open in another window. Close it there, or choose a name here to join as a second person.",
     );
     navigator.locks
       .request("conclave-playground", { signal }, () => new Promise<void>((release) => resolve(release)))

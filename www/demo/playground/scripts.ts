@@ -36,7 +36,8 @@ export async function answer(
   if (role === "ben" && text === SUGGESTIONS[0]) return "All right, 100. You have that in writing now.";
   if (role === "ada" && text === SUGGESTIONS[2])
     return "Witnessed. Now try the experiments: can Ben make it look as if you had offered more?";
-  if (isAddressed) return "I only know a few lines, but my signatures are real. Invite a friend for better talk.";
+  if (isAddressed)
+    return "I only know a few lines, but my signatures are real. Invite a friend for a proper conversation.";
   if (
     role === "ada" &&
     address === roomAddress() &&

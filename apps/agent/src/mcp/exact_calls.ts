@@ -31,7 +31,7 @@ export class ExactCalls extends Transform {
     }
     this.#pieces.push(rest);
     this.#length += rest.length;
-    done(this.#length > LINE_BYTES_MAX ? new RangeError("a message of the host is too long") : null);
+    done(this.#length > LINE_BYTES_MAX ? new RangeError("a message from the MCP host is too long") : null);
   }
 }
 

@@ -51,7 +51,7 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
         Input.read(child.stdout ?? []),
         once(child, "close", { signal }),
       ]);
-      if (status !== 0) throw new Error(`the program ended with ${killer ?? `status ${status}`}`);
+      if (status !== 0) throw new Error(`the program exited with ${killer ?? `status ${status}`}`);
       return output;
     } finally {
       if (signal.aborted && child.pid !== undefined) kill(detached ? -child.pid : child.pid);
@@ -65,12 +65,12 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
  */
 export function webhookHandler(url: string, isCaptured: boolean, secret = ""): Handler {
   if (!/^https?:$/.test(URL.parse(url)?.protocol ?? ""))
-    throw new AgentError("usage", "--webhook needs an http or https URL");
+    throw new AgentError("usage", "--webhook must be an http or https URL");
   const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+=*)$/.exec(secret)?.[1] ?? "", "base64");
   if (key.length < SECRET_BYTES_MIN) {
     throw new AgentError(
       "usage",
-      'set CONCLAVE_WEBHOOK_SECRET here and at the server, for example to "whsec_$(openssl rand -base64 32)"',
+      'set CONCLAVE_WEBHOOK_SECRET here and on the receiving server, for example to "whsec_$(openssl rand -base64 32)"',
     );
   }
   return async (message, signal) => {
@@ -90,7 +90,7 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
     try {
       // Redirects count as failures, because following one to a login page would end in a misleading 200.
       const { statusCode = 0 } = response;
-      if (statusCode < 200 || statusCode > 299) throw new Error(`the server answered with status ${statusCode}`);
+      if (statusCode < 200 || statusCode > 299) throw new Error(`the server responded with status ${statusCode}`);
       const charset = /;\s*charset="?([\w-]+)/i.exec(response.headers["content-type"] ?? "")?.[1];
       return await Input.read(isCaptured ? response : [], charset);
     } finally {

@@ -43,16 +43,16 @@ pub const FRAME_BYTES_MAX: usize =
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FramingError {
     /// The frame exceeds the size limit.
-    #[error("{0} bytes, more than {FRAME_BYTES_MAX}")]
+    #[error("{0} bytes exceeds the limit of {FRAME_BYTES_MAX}")]
     TooLong(usize),
     /// The bytes before the ciphertext are not this conversation's prefix.
-    #[error("the framing before the ciphertext is not that of this conversation")]
+    #[error("the frame's prefix does not match this conversation")]
     Prefix,
     /// The ciphertext's length header is malformed, not minimal, or does not match the remaining bytes.
     #[error("the ciphertext does not fill the rest of the frame")]
     Length,
     /// The ciphertext does not decrypt with this conversation's key.
-    #[error("the ciphertext does not open")]
+    #[error("failed to decrypt the ciphertext")]
     Cipher,
     /// The plaintext's length field or padding is wrong.
     #[error("the plaintext is not padded correctly")]

@@ -58,13 +58,13 @@ impl MisusedCards {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InvitationError {
     /// The invitation exceeds the size limit.
-    #[error("the invitation has {0} bytes, more than {INVITATION_BYTES_MAX}")]
+    #[error("the invitation is {0} bytes; the limit is {INVITATION_BYTES_MAX}")]
     TooLong(usize),
     /// The invitation is not encrypted to this agent.
-    #[error("the invitation does not open")]
+    #[error("failed to decrypt the invitation")]
     Sealed,
     /// A field before the cards is missing or invalid.
-    #[error("the invitation is malformed before its cards")]
+    #[error("the invitation's header is malformed")]
     Malformed,
     /// The signature is not valid for the sender's key and this receiver.
     #[error("the invitation's signature does not verify")]

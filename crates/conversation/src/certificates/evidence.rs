@@ -56,19 +56,19 @@ pub enum EvidenceError {
     #[error("the sender is not a member")]
     NotAMember,
     /// The message is not addressed to its sender alone.
-    #[error("the sole recipient is not the sender")]
+    #[error("the sender is not the sole recipient")]
     NotToItself,
     /// The body is not a canonical statement.
-    #[error("the body is no statement: {0}")]
+    #[error("the body is not a statement: {0}")]
     NoStatement(#[from] ValueError),
     /// The statement's signer is not the sender.
-    #[error("the statement names another signer than the sender")]
+    #[error("the statement's signer is not the sender")]
     ForeignSigner,
     /// The MessageId is not the one derived from the statement.
-    #[error("the message id is not that of the statement")]
+    #[error("the message id does not match the statement")]
     WrongMessageId,
     /// A re-anchor vote's declared hash does not match its body.
-    #[error("the anchor hash is not that of the re-anchor body")]
+    #[error("the anchor hash does not match the re-anchor body")]
     WrongAnchorHash,
     /// The signature does not verify against the member's agent card.
     #[error("the signature does not verify")]

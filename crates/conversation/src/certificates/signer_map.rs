@@ -23,7 +23,7 @@ pub enum Merge {
 
 /// The evidence is not about the map's subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the statement is about something else")]
+#[error("the statement has the wrong subject")]
 pub struct WrongSubject;
 
 /// Verified statements about one subject, by signer.

@@ -27,19 +27,19 @@ pub enum CertificateError {
         source: EvidenceError,
     },
     /// An entry is of another kind or about another value.
-    #[error("entry {index} is a statement about something else")]
+    #[error("entry {index} has the wrong subject")]
     WrongSubject {
         /// The zero-based index of the entry.
         index: usize,
     },
     /// An entry's signer does not sort strictly after the previous entry's signer.
-    #[error("entry {index} is a repeated signer or out of order")]
+    #[error("entry {index} repeats a signer or is out of order")]
     OutOfOrder {
         /// The zero-based index of the entry.
         index: usize,
     },
     /// There are too few signers, or the required signer is missing.
-    #[error("{entries} signers do not complete the certificate")]
+    #[error("the certificate is incomplete with {entries} signers")]
     Incomplete {
         /// The number of signers in the array.
         entries: usize,

@@ -25,19 +25,19 @@ pub struct CompactError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
     /// The input ends in the middle of a field.
-    #[error("the bytes end too early")]
+    #[error("unexpected end of input")]
     Truncated,
     /// Extra bytes follow the last field.
-    #[error("more bytes follow")]
+    #[error("trailing bytes")]
     Trailing,
     /// A kind byte has an unknown value.
-    #[error("no part begins with the byte {0}")]
+    #[error("unknown kind byte {0}")]
     UnknownKind(u8),
     /// A member index, or a bit in a signer mask, is out of range for the membership.
-    #[error("there is no member {0}")]
+    #[error("member index {0} is out of range")]
     NoMember(usize),
     /// A certificate has no signers.
-    #[error("a certificate has no signer")]
+    #[error("a certificate has no signers")]
     NoSigner,
     /// A signature is malformed: the strict verification profile rejects its 64 bytes regardless of the
     /// message.

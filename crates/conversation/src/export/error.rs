@@ -25,7 +25,7 @@ pub enum ExportProblem {
     #[error("the file is empty")]
     Empty,
     /// The file ends without a line feed.
-    #[error("the file ends within a line")]
+    #[error("the file ends in the middle of a line")]
     EndsWithinLine,
     /// The line exceeds the size limit.
     #[error("the line is longer than {EXPORT_LINE_BYTES_MAX} bytes")]
@@ -40,22 +40,22 @@ pub enum ExportProblem {
     #[error(transparent)]
     Untrue(#[from] VerificationError),
     /// The value is valid but does not follow the previous line.
-    #[error("it does not follow the line before")]
+    #[error("it does not follow from the previous line")]
     OutOfOrder,
     /// A header, confirmation, ending or timestamp line is malformed or not canonically encoded.
     #[error("not a well-formed header, confirmation, ending or timestamp")]
     MalformedCover,
     /// The header or the timestamp has no version, or one from before the first release.
-    #[error("the file has an older format than this verifier reads")]
+    #[error("the file's format is too old for this verifier")]
     OlderFormat,
     /// The header or the timestamp has the version of a later release.
-    #[error("the file has a newer format than this verifier reads")]
+    #[error("the file's format is too new for this verifier")]
     NewerFormat,
     /// The header specifies a Registry key other than the trusted one.
-    #[error("the file names another Registry key")]
+    #[error("the file specifies a different Registry key")]
     OtherRegistry,
     /// The header lists a user who has no device among the members.
-    #[error("the file names a user who is not a member")]
+    #[error("the file lists a user who is not a member")]
     ForeignUser,
     /// A Registry key rotation in the file fails verification.
     #[error(transparent)]
@@ -78,7 +78,7 @@ pub enum ExportProblem {
     #[error("the Registry did not sign this timestamp for this file")]
     ForeignTimestamp,
     /// An earlier line was rejected.
-    #[error("a line before it was refused")]
+    #[error("an earlier line was rejected")]
     Refused,
 }
 

@@ -76,7 +76,7 @@ pub enum Refusal {
     InvalidInput(&'static str),
     /// The store's commit counter does not match the commits that the store owner made, so another writer has
     /// changed the store and the owner no longer knows what the agent has signed.
-    #[error("another page or process has changed the store: open the agent again")]
+    #[error("another page or process has changed the store: reopen the agent")]
     Overtaken,
     /// A row that was read is corrupt.
     #[error(transparent)]

@@ -77,7 +77,7 @@ impl TryFrom<Value> for KeyPart {
         match (value.as_u64(), value) {
             (Some(number @ ..=Self::NUMBER_MAX), _) => Ok(KeyPart::Number(number)),
             (_, Value::String(text)) => Ok(KeyPart::Text(text)),
-            _ => Err("a part of a key is neither a text nor a whole number"),
+            _ => Err("a key part must be a string or a whole number"),
         }
     }
 }

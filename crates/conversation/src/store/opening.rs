@@ -81,30 +81,33 @@ pub enum Opening {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpeningRefusal {
     /// The store was written by a newer release (`newer-schema`).
-    #[error("a newer release wrote this store (layout {version}): update the package")]
+    #[error("this store was written by a newer release (layout {version}): update the package")]
     NewerSchema {
         /// The store's layout version.
         version: u32,
     },
     /// The store's layout is older than any that this release can migrate (`pre-reset`).
     #[error(
-        "this store (layout {version}) is older than any that this release reads: keep it, and open it with the release that wrote it"
+        "this store (layout {version}) is too old for this release: keep it, and open it with the release \
+         that wrote it"
     )]
     PreReset {
         /// The store's layout version.
         version: u32,
     },
     /// The database is not a store of this package (`incompatible`).
-    #[error("this is not a store of this package: {0}")]
+    #[error("this is not a Conclave store: {0}")]
     Incompatible(&'static str),
     /// The agent's key exists, but the record of what it signed has been lost.
     #[error(
-        "the key of this agent is here and what it signed is gone ({0}): it must not sign again. Keep the store, and continue under a new name"
+        "this agent's key exists, but the record of what it signed is lost ({0}): it must not sign again. \
+         Keep the store, and continue under a new name"
     )]
     Evicted(&'static str),
     /// The store was rolled back to a state from before it was last used.
     #[error(
-        "this store was put back to a state from before it last signed: it must not sign again. Keep the store, and continue under a new name"
+        "this store was rolled back to before it last signed: it must not sign again. Keep the store, and \
+         continue under a new name"
     )]
     RolledBack,
 }
@@ -134,11 +137,11 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
     // Extra tables are allowed, because undoing a migration leaves its tables in place.
     let mut expected = layouts.tables(version.unwrap_or(layouts.baseline));
     if !expected.all(|table| tables.contains(&table)) {
-        return lost("its tables are not those of a store");
+        return lost("required tables are missing");
     }
     let (Some(row), Some(version)) = (found.schema, version) else {
         return if found.schema.is_some() || found.holds_rows {
-            lost("it does not state its version")
+            lost("it has no version")
         } else if found.holds_key {
             lost("its tables are empty")
         } else {
@@ -146,13 +149,13 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
         };
     };
     let Ok(row) = SchemaRow::decode(&SchemaRow::singleton_key(), row) else {
-        return lost("its version row is not one of this release");
+        return lost("its version row is unreadable");
     };
     if found.key_store_id != Some(row.store_id.as_bytes()) {
         return lost("the key belongs to another store");
     }
     if found.was_started && !found.is_bound {
-        return lost("the tables belong to no agent any more");
+        return lost("the tables no longer belong to an agent");
     }
     if let Some(Cursor { layout, .. }) = row.cursor {
         if layout < layouts.baseline {
@@ -200,12 +203,13 @@ pub enum RestoreRefusal {
     #[error("there is no backup of this store")]
     NoBackup,
     /// The migration did not change the store.
-    #[error("the store is as it was before the migration: open it with the release that wrote it")]
+    #[error("the migration did not change the store: open it with the release that wrote it")]
     NothingChanged,
     /// An endpoint has run on the migrated store, so restoring the backup would lose the record of anything
     /// signed since.
     #[error(
-        "the store was started since it was migrated: to put the backup back would forget what it signed. Open it with the release that migrated it"
+        "the store has been used since it was migrated, so restoring the backup would lose the record of \
+         what it signed. Open it with the release that migrated it"
     )]
     Superseded,
 }

@@ -21,7 +21,7 @@ pub enum ValueError {
         source: CanonicalJsonError,
     },
     /// The value or a nested value has a version that is not accepted.
-    #[error("a {what} with wire version {version}")]
+    #[error("{what} has unsupported wire version {version}")]
     Version {
         /// The type's name in the specification.
         what: &'static str,
@@ -243,7 +243,7 @@ macro_rules! kind_union {
                         return conclave_crypto::canonical_json::from_tree(value).map($name::$variant).map_err(serde::de::Error::custom);
                     }
                 )+
-                Err(serde::de::Error::custom(concat!("kind names no ", stringify!($name))))
+                Err(serde::de::Error::custom(concat!("unknown kind of ", stringify!($name))))
             }
         }
 

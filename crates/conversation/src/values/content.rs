@@ -34,7 +34,7 @@ impl<'de> Deserialize<'de> for ContentPart {
             (Some("text"), Some(Value::String(text)), None) if members.is_empty() => Ok(Self::Text { text }),
             (Some("data"), None, Some(value)) if members.is_empty() => Ok(Self::Data { value }),
             _ => Err(D::Error::custom(
-                "a part is a `text` with its `text` or a `data` with its `value`",
+                "expected a `text` part with `text` or a `data` part with `value`",
             )),
         }
     }
@@ -44,16 +44,16 @@ impl<'de> Deserialize<'de> for ContentPart {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ContentError {
     /// The content has no parts.
-    #[error("content has no part")]
+    #[error("content has no parts")]
     Empty,
     /// The canonical encoding is too long.
-    #[error("content takes {0} canonical bytes, more than {CONTENT_BYTES_MAX}")]
+    #[error("content is {0} bytes when encoded; the limit is {CONTENT_BYTES_MAX}")]
     TooLong(usize),
     /// The parts nest too deeply.
     #[error("content nests deeper than {CONTENT_DEPTH_MAX} levels")]
     TooDeep,
     /// The bytes are not canonical content, or the parts have no canonical JSON encoding.
-    #[error("content is not a content value: {0}")]
+    #[error("invalid content: {0}")]
     Malformed(#[from] CanonicalJsonError),
 }
 
@@ -155,7 +155,9 @@ impl<'de> Deserialize<'de> for Content {
             ContentPart::Data { value } => punctuation_bytes(value),
         });
         if punctuation.sum::<usize>() > CONTENT_BYTES_MAX {
-            return Err(D::Error::custom("content has more elements than fit its limit"));
+            return Err(D::Error::custom(
+                "content has more elements than its limit allows",
+            ));
         }
         Self::new(parts).map_err(D::Error::custom)
     }

@@ -99,7 +99,7 @@ impl Plaintext {
 
 /// The error returned when a plaintext decodes neither as a packet nor as a signed message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("neither a direct packet ({packet}) nor one signed message ({message})")]
+#[error("neither a direct packet ({packet}) nor a signed message ({message})")]
 pub struct PlaintextError {
     /// The error from decoding the plaintext as a packet, or as a post notice if it starts with the notice
     /// byte.

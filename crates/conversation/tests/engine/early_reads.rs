@@ -101,8 +101,8 @@ fn a_changed_missing_or_swapped_record_gives_no_page() {
     for (rows, after, problem) in [
         (vec![forged], 1, "does not verify"),
         (vec![moved(1, 2), moved(2, 1)], 1, "does not extend"),
-        (vec![moved(2, 3)], 3, "not the chain's end"),
-        (vec![moved(3, 2)], 2, "not the chain's end"),
+        (vec![moved(2, 3)], 3, "not the last record"),
+        (vec![moved(3, 2)], 2, "not the last record"),
     ] {
         let mut damaged = sound.clone();
         rows.iter().for_each(|row| put(&mut damaged, row));

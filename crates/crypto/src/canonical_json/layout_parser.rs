@@ -16,7 +16,7 @@ pub(crate) struct LayoutParser<'a> {
 
 /// The input does not match the expected layout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("not of the expected form from byte {offset}")]
+#[error("unexpected input at byte {offset}")]
 pub(crate) struct LayoutError {
     /// The byte offset of the mismatch.
     pub(crate) offset: usize,

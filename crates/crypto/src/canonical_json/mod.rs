@@ -219,7 +219,7 @@ fn unicode_escape(bytes: &[u8], offset: usize) -> Option<u16> {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CanonicalJsonError {
     /// The input exceeds the size limit and was not parsed.
-    #[error("{bytes} bytes of JSON, at most {bytes_max} are allowed")]
+    #[error("the JSON is {bytes} bytes; the limit is {bytes_max}")]
     TooLong {
         /// The size of the input, in bytes.
         bytes: usize,
@@ -227,13 +227,13 @@ pub enum CanonicalJsonError {
         bytes_max: usize,
     },
     /// The input is not valid UTF-8.
-    #[error("not UTF-8 from byte {offset}")]
+    #[error("invalid UTF-8 at byte {offset}")]
     NotUtf8 {
         /// The offset of the first invalid byte.
         offset: usize,
     },
     /// The input nests arrays or objects more deeply than allowed.
-    #[error("more than {depth_max} levels of containers at byte {offset}")]
+    #[error("nesting exceeds {depth_max} levels at byte {offset}")]
     TooDeep {
         /// The maximum allowed nesting depth.
         depth_max: usize,
@@ -241,31 +241,31 @@ pub enum CanonicalJsonError {
         offset: usize,
     },
     /// The input contains an escaped UTF-16 surrogate that is not part of a pair.
-    #[error("a surrogate without its pair at byte {offset}")]
+    #[error("unpaired surrogate at byte {offset}")]
     LoneSurrogate {
         /// The offset at which the escape sequence starts.
         offset: usize,
     },
     /// The input is not exactly one JSON value, or contains a number outside the range of a double.
-    #[error("not one JSON value: {message}")]
+    #[error("invalid JSON: {message}")]
     NotJson {
         /// The parser's error message, with the location.
         message: String,
     },
     /// The input is valid JSON, but is not canonical or contains data that the target type drops.
-    #[error("not the canonical spelling from byte {offset}")]
+    #[error("non-canonical JSON at byte {offset}")]
     NotCanonical {
         /// The offset of the first byte that differs from the canonical encoding.
         offset: usize,
     },
     /// The input is valid JSON, but does not match the target type.
-    #[error("not the expected value: {message}")]
+    #[error("unexpected value: {message}")]
     Schema {
         /// A description of which member is wrong, and where.
         message: String,
     },
     /// The value cannot be encoded as JSON.
-    #[error("no JSON form: {message}")]
+    #[error("cannot encode as JSON: {message}")]
     NoJsonForm {
         /// The serialiser's error message.
         message: String,

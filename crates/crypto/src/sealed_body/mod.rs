@@ -36,7 +36,7 @@ pub struct SealedBodySealingError;
 /// The error returned when a sealed body cannot be decrypted. It gives no reason, and the caller must never
 /// fall back to treating the body as plaintext.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the sealed body does not open")]
+#[error("failed to decrypt the sealed body")]
 pub struct SealedBodyOpeningError;
 
 /// Returns a sealed body's size in bytes: `ceil(4 (plaintext + 32) / 3)` plus the overhead for `recipients`.

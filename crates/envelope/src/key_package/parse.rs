@@ -15,7 +15,7 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MalformedKeyPackage {
     /// The structure is truncated or malformed.
-    #[error("not a key package: {problem} at byte {offset}")]
+    #[error("malformed key package: {problem} at byte {offset}")]
     Structure {
         /// The byte offset from the start of the package.
         offset: usize,
@@ -23,11 +23,11 @@ pub enum MalformedKeyPackage {
         problem: &'static str,
     },
     /// The package is followed by this many trailing bytes.
-    #[error("{0} bytes follow the key package")]
+    #[error("the key package has {0} trailing bytes")]
     LeftOver(usize),
     /// An extension list contains the same type twice, which RFC 9420 section 13.4 forbids and no client can
     /// parse (D4 in the `key_package` module's list of differences).
-    #[error("an extension list of the key package holds the type {0:#06x} twice")]
+    #[error("the key package has a duplicate extension of type {0:#06x}")]
     RepeatedExtension(u16),
     /// The signature key has the wrong length for a topic (TOPIC-002).
     #[error(transparent)]
@@ -153,7 +153,7 @@ fn numbers<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], Malformed> {
     let here = reader.clone();
     let content = reader.vec()?;
     if content.len() % 2 != 0 {
-        return Err(here.malformed("a vector of numbers that ends within one"));
+        return Err(here.malformed("an odd-length vector of 16-bit values"));
     }
     Ok(content)
 }
@@ -170,7 +170,7 @@ fn leaf_node_source(reader: &mut Reader<'_>) -> Result<LeafNodeSource, Malformed
             let _parent_hash = reader.vec()?;
             Ok(LeafNodeSource::Other)
         }
-        _ => Err(here.malformed("an unknown source of a leaf node")),
+        _ => Err(here.malformed("an unknown leaf node source")),
     }
 }
 

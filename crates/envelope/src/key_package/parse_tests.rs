@@ -116,7 +116,7 @@ fn only_known_sources_of_a_leaf_node_parse() {
     for source in [0, 4, 255] {
         let error = parses(vec![source]).expect_err("unknown");
         assert!(
-            error.to_string().contains("an unknown source of a leaf node"),
+            error.to_string().contains("an unknown leaf node source"),
             "{error}"
         );
     }
@@ -141,7 +141,7 @@ fn vectors_have_one_encoding_and_numbers_are_whole() {
         error,
         MalformedKeyPackage::Structure {
             offset: 173,
-            problem: "a vector of numbers that ends within one"
+            problem: "an odd-length vector of 16-bit values"
         }
     );
 }

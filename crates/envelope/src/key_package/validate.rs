@@ -32,19 +32,22 @@ const LAST_DEFAULT_EXTENSION: u16 = 5;
 pub enum InvalidKeyPackage {
     /// The version is not MLS 1.0. We parse any version number, and reject it during validation as RFC 9420
     /// section 10.1 requires (difference D8 from MLS libraries).
-    #[error("the key package has the version {0}, not 1")]
+    #[error("unsupported key package version {0}; expected 1")]
     Version(u16),
     /// The cipher suite is not one that is known to sign with Ed25519.
-    #[error("the key package has the cipher suite {0:#06x}, whose signatures are not Ed25519")]
+    #[error("the key package's cipher suite {0:#06x} does not use Ed25519 signatures")]
     CipherSuite(u16),
     /// The leaf node's source is an update or a commit rather than a key package.
-    #[error("the leaf node of the key package is not one for a key package")]
+    #[error("the key package's leaf node source is not key_package")]
     LeafNodeSource,
     /// The init key equals the encryption key.
-    #[error("the init key of the key package is its encryption key")]
+    #[error("the key package's init key must differ from its encryption key")]
     SameKey,
     /// The package is not valid yet, or has expired (JOIN-008).
-    #[error("the key package is valid from {not_before} until before {not_after}, and it is {now}")]
+    #[error(
+        "the key package is only valid from {not_before} until {not_after} (exclusive), but the current \
+         time is {now}"
+    )]
     Lifetime {
         /// The start of the lifetime (inclusive), in seconds since the Unix epoch.
         not_before: u64,
@@ -54,19 +57,19 @@ pub enum InvalidKeyPackage {
         now: u64,
     },
     /// The leaf node has an extension that is not listed in its capabilities.
-    #[error("the leaf node has the extension {0:#06x}, which its capabilities do not list")]
+    #[error("the leaf node's extension {0:#06x} is not listed in its capabilities")]
     UnlistedExtension(u16),
     /// The credential is not basic, or does not decode as an `MlsCredential` (JOIN-004).
-    #[error("the credential of the key package is not a basic one with an inbox id")]
+    #[error("the key package's credential is not a basic credential with an inbox id")]
     Credential,
     /// The signature key is not a point on the curve.
-    #[error("the signature key of the key package is not an Ed25519 key")]
+    #[error("the key package's signature key is not a valid Ed25519 key")]
     SignatureKey,
     /// The leaf node's signature does not verify.
-    #[error("the signature of the leaf node does not verify")]
+    #[error("the leaf node's signature is invalid")]
     LeafNodeSignature,
     /// The package's signature does not verify.
-    #[error("the signature of the key package does not verify")]
+    #[error("the key package's signature is invalid")]
     KeyPackageSignature,
 }
 

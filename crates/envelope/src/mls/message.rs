@@ -64,7 +64,7 @@ impl<'a> Framing<'a> {
         match reader.u16()? {
             WIRE_FORMAT_PUBLIC_MESSAGE => public_message(&mut reader),
             WIRE_FORMAT_PRIVATE_MESSAGE => private_message(&mut reader),
-            _ => Err(here.malformed("a wire format that is no group message")),
+            _ => Err(here.malformed("an unexpected wire format for a group message")),
         }
     }
 }

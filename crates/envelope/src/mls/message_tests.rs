@@ -144,20 +144,17 @@ fn what_no_structure_allows_is_refused() {
     let problem = |bytes: &[u8]| Framing::parse(bytes).expect_err("malformed").problem;
     assert_eq!(
         problem(&with_proposal("0004 03 00 00")),
-        "an unknown type of pre-shared key"
+        "an unknown pre-shared key type"
     );
     assert_eq!(
         problem(&with_proposal("0008 c000 03")),
-        "an unknown operation on application data"
+        "an unknown application data operation"
     );
     assert_eq!(
         problem(&with_proposal("0007 03 f00101")),
-        "a vector longer than what encloses it"
+        "a vector longer than its container"
     );
-    assert_eq!(
-        problem(&with_commit("01 03 00")),
-        "neither a proposal nor a reference to one"
-    );
+    assert_eq!(problem(&with_commit("01 03 00")), "an unknown ProposalOrRef type");
     assert_eq!(
         problem(&with_commit("00 02")),
         "a presence byte that is neither 0 nor 1"
@@ -165,7 +162,7 @@ fn what_no_structure_allows_is_refused() {
     let bad_source = LEAF.replace("01 0000000000000001 00000000000000ff", "04");
     assert_eq!(
         problem(&with_proposal(&format!("0002 {bad_source}"))),
-        "an unknown source of a leaf node"
+        "an unknown leaf node source"
     );
     for content_type in ["00", "04", "ff"] {
         let message = bytes_of(&[HEAD_PRIVATE, content_type, "00 00 00"]);
@@ -182,7 +179,7 @@ fn only_public_and_private_messages_of_mls_1_0_are_group_messages() {
         other[3] = wire_format;
         assert_eq!(
             Framing::parse(&other).expect_err("other").problem,
-            "a wire format that is no group message"
+            "an unexpected wire format for a group message"
         );
     }
     for version in [0u8, 2, 0xff] {

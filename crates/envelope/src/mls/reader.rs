@@ -140,16 +140,16 @@ impl<'a> Reader<'a> {
                 let [a, b, c] = self.array::<3>()?;
                 (u32::from_be_bytes([first & 0x3f, a, b, c]), 1 << 14)
             }
-            _ => return Err(here.malformed("a vector header that is never valid")),
+            _ => return Err(here.malformed("an invalid vector header")),
         };
         if length < shortest {
-            return Err(here.malformed("a vector header longer than its length needs"));
+            return Err(here.malformed("a non-minimal vector header"));
         }
         let start = self.offset;
         let length = usize::try_from(length).map_err(|_| here.malformed("a vector that is too long"))?;
         let content = self
             .take(length)
-            .ok_or(here.malformed("a vector longer than what encloses it"))?;
+            .ok_or(here.malformed("a vector longer than its container"))?;
         Ok(Reader {
             rest: content,
             offset: start,
@@ -157,7 +157,7 @@ impl<'a> Reader<'a> {
     }
 
     fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
-        let error = self.malformed("the end, too early");
+        let error = self.malformed("an unexpected end of input");
         self.take(N).and_then(|bytes| bytes.try_into().ok()).ok_or(error)
     }
 
@@ -194,7 +194,7 @@ mod tests {
             assert_eq!(vec_length(header, length), Ok(length), "{header:x?}");
             assert_eq!(
                 vec_length(header, length - 1),
-                Err("a vector longer than what encloses it")
+                Err("a vector longer than its container")
             );
         }
     }
@@ -203,11 +203,11 @@ mod tests {
     fn the_longest_declared_length_allocates_nothing() {
         assert_eq!(
             vec_length(&[0x9d, 0x7f, 0x3e, 0x7d], 4),
-            Err("a vector longer than what encloses it")
+            Err("a vector longer than its container")
         );
         assert_eq!(
             vec_length(&[0xbf, 0xff, 0xff, 0xff], 4),
-            Err("a vector longer than what encloses it")
+            Err("a vector longer than its container")
         );
     }
 
@@ -219,16 +219,10 @@ mod tests {
             &[0x80, 0, 0x3f, 0xff],
             &[0x80, 0, 0, 1],
         ] {
-            assert_eq!(
-                vec_length(header, 20_000),
-                Err("a vector header longer than its length needs")
-            );
+            assert_eq!(vec_length(header, 20_000), Err("a non-minimal vector header"));
         }
         for first in 0xc0..=0xff {
-            assert_eq!(
-                vec_length(&[first], 100),
-                Err("a vector header that is never valid")
-            );
+            assert_eq!(vec_length(&[first], 100), Err("an invalid vector header"));
         }
     }
 

@@ -18,7 +18,7 @@ fn proposal_or_reference(reader: &mut Reader<'_>) -> Walk {
     match reader.u8()? {
         1 => proposal(reader),
         2 => reader.vec().map(drop),
-        _ => Err(here.malformed("neither a proposal nor a reference to one")),
+        _ => Err(here.malformed("an unknown ProposalOrRef type")),
     }
 }
 
@@ -54,7 +54,7 @@ fn pre_shared_key(reader: &mut Reader<'_>) -> Walk {
             let _psk_group_id = reader.vec()?;
             let _psk_epoch = reader.u64()?;
         }
-        _ => return Err(here.malformed("an unknown type of pre-shared key")),
+        _ => return Err(here.malformed("an unknown pre-shared key type")),
     }
     let _psk_nonce = reader.vec()?;
     Ok(())
@@ -73,7 +73,7 @@ fn app_data_update(reader: &mut Reader<'_>) -> Walk {
     match reader.u8()? {
         1 => reader.vec().map(drop),
         2 => Ok(()),
-        _ => Err(here.malformed("an unknown operation on application data")),
+        _ => Err(here.malformed("an unknown application data operation")),
     }
 }
 
@@ -118,7 +118,7 @@ fn leaf_node(reader: &mut Reader<'_>) -> Walk {
         3 => {
             let _parent_hash = reader.vec()?;
         }
-        _ => return Err(here.malformed("an unknown source of a leaf node")),
+        _ => return Err(here.malformed("an unknown leaf node source")),
     }
     reader.vec_of(extension)?;
     let _signature = reader.vec()?;

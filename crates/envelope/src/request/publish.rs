@@ -81,7 +81,7 @@ pub enum PublishFailure {
         message: String,
     },
     /// The request, as received, is longer than `max_request_bytes`. Reported as OUT_OF_RANGE (API-281).
-    #[error("the request of {wire_bytes} bytes is longer than max_request_bytes, {max}")]
+    #[error("the request is {wire_bytes} bytes, which exceeds max_request_bytes ({max})")]
     WireTooLong {
         /// The length of the request as received, in bytes.
         wire_bytes: u64,
@@ -260,14 +260,15 @@ fn check_actions(index: usize, envelope: &Bytes, limits: &Limits) -> Result<(), 
     if actions <= max / MIN_SIGNED_ACTION_BYTES {
         return Ok(());
     }
-    let message = format!("envelope {index} has {actions} actions, more than fit max_envelope_bytes, {max}");
+    let message =
+        format!("envelope {index} has {actions} actions, too many to fit in max_envelope_bytes ({max})");
     if envelope.len() as u64 > max {
         return Err(PublishFailure::too_large(Some(index), message));
     }
     Err(PublishFailure::Invalid {
         index: Some(to_index(index)),
         reason: Reason::InvalidIdentityUpdate,
-        message: format!("{message} with a signature each"),
+        message: format!("{message} if each is signed"),
     })
 }
 
@@ -294,12 +295,12 @@ impl<'a> PublishBuilder<'a> {
     fn add_all(&mut self, encoded: Bytes) -> Result<(), PublishFailure> {
         for entry in Entries::new(encoded, ENVELOPES_FIELD_NUMBER) {
             let entry = entry.map_err(|error| {
-                PublishFailure::malformed(None, format!("the publish request does not decode: {error}"))
+                PublishFailure::malformed(None, format!("failed to decode the publish request: {error}"))
             })?;
             let index = self.envelopes.len();
             check_actions(index, &entry, self.limits)?;
             let decoded = Decoded::from_bytes(entry, self.limits.editions).map_err(|error| {
-                PublishFailure::malformed(Some(index), format!("envelope {index} does not decode: {error}"))
+                PublishFailure::malformed(Some(index), format!("failed to decode envelope {index}: {error}"))
             })?;
             self.add(&decoded)?;
         }
@@ -325,7 +326,7 @@ impl<'a> PublishBuilder<'a> {
         let max = self.limits.max_envelope_bytes;
         if length > max {
             let message = format!(
-                "envelope {index} has {length} bytes re-encoded, more than max_envelope_bytes, {max}"
+                "envelope {index} is {length} bytes re-encoded, which exceeds max_envelope_bytes ({max})"
             );
             return Err(PublishFailure::too_large(Some(index), message));
         }
@@ -337,7 +338,7 @@ impl<'a> PublishBuilder<'a> {
             let max = self.limits.max_scw_signatures;
             if count as u64 > u64::from(max) {
                 let message = format!(
-                    "envelope {index} has {count} wallet signatures, more than max_scw_signatures, {max}"
+                    "envelope {index} has {count} wallet signatures, more than max_scw_signatures ({max})"
                 );
                 return Err(PublishFailure::too_large(Some(index), message));
             }
@@ -359,14 +360,14 @@ impl<'a> PublishBuilder<'a> {
         let max = self.limits.max_request_bytes;
         if length > max {
             let message =
-                format!("the request has {length} bytes re-encoded, more than max_request_bytes, {max}");
+                format!("the request is {length} bytes re-encoded, which exceeds max_request_bytes ({max})");
             return Err(PublishFailure::too_large(None, message));
         }
         let topics: BTreeSet<&Topic> = self.envelopes.iter().map(Admitted::topic).collect();
         let topics = topics.len();
         let max = self.limits.max_publish_topics;
         if topics as u64 > u64::from(max) {
-            let message = format!("the request has {topics} topics, more than max_publish_topics, {max}");
+            let message = format!("the request has {topics} topics, more than max_publish_topics ({max})");
             return Err(PublishFailure::too_large(None, message));
         }
         Ok(())

@@ -49,11 +49,11 @@ pub struct NewestPlan {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RequestFailure {
     /// The request does not decode.
-    #[error("the request does not decode: {0}")]
+    #[error("failed to decode the request: {0}")]
     Undecodable(#[from] prost::DecodeError),
     /// The request has more entries than a limit allows. Entries are counted before repeated topics are
     /// merged.
-    #[error("{field} has {count} entries, more than {limit}, {max}")]
+    #[error("{field} has {count} entries, more than {limit} ({max})")]
     TooMany {
         /// The name of the request field that has too many entries.
         field: &'static str,
@@ -83,7 +83,7 @@ pub enum RequestFailure {
         index: usize,
     },
     /// A Query request includes a key package topic, which cannot be paged (API-243).
-    #[error("queries {index}: key package topics are not paged, only their newest envelope is read")]
+    #[error("queries {index}: key package topics cannot be paged; use QueryNewest")]
     KeyPackageTopic {
         /// The index of the entry.
         index: usize,
@@ -92,7 +92,7 @@ pub enum RequestFailure {
     #[error("topics is empty")]
     NoTopics,
     /// A stream request lists the same topic twice (API-251, API-260).
-    #[error("{field} {index}: the topic is named more than once")]
+    #[error("{field} {index}: the topic appears more than once")]
     RepeatedTopic {
         /// The name of the request field that contains the repeated topic.
         field: &'static str,
@@ -100,7 +100,7 @@ pub enum RequestFailure {
         index: usize,
     },
     /// An Update frame's id is 0, or is not greater than the previous update's id (API-251).
-    #[error("the id of the update is {id}, and the one before it was {previous}")]
+    #[error("the update id must be greater than {previous}, but is {id}")]
     UpdateId {
         /// The id of the rejected update.
         id: u64,

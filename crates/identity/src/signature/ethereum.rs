@@ -29,7 +29,7 @@ pub fn personal_message_hash(message: &[u8]) -> [u8; 32] {
 pub(super) fn verify(hash: &[u8; 32], bytes: &[u8]) -> Result<MemberIdentifier, SignatureError> {
     let bytes: &[u8; SIGNATURE_BYTES] = bytes
         .try_into()
-        .map_err(|_| SignatureError::Unreadable("an account's signature has not 65 bytes"))?;
+        .map_err(|_| SignatureError::Unreadable("an account's signature must be 65 bytes"))?;
     let [scalars @ .., v] = bytes;
     let odd = match v {
         0 | 27 => false,

@@ -30,7 +30,7 @@ pub(super) fn verify(
             "an installation's key is not an Ed25519 key",
         ))?;
     let parsed = Signature::from_slice(&signature.bytes)
-        .map_err(|_| SignatureError::Unreadable("an installation's signature has not 64 bytes"))?;
+        .map_err(|_| SignatureError::Unreadable("an installation's signature must be 64 bytes"))?;
     key.verify_prehashed(prehash.clone(), Some(CONTEXT), &parsed)
         .map_err(|_| SignatureError::Wrong("an installation's"))?;
     Ok(MemberIdentifier::installation(&signature.public_key))

@@ -55,7 +55,7 @@ pub struct CheckedSignature {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SignatureError {
     /// The signature is malformed.
-    #[error("a signature cannot be read: {0}")]
+    #[error("malformed signature: {0}")]
     Unreadable(&'static str),
     /// The signature does not match the text and the key.
     #[error("{0} signature does not verify")]

@@ -34,7 +34,7 @@ pub(super) fn verify(
     signature: &RecoverablePasskeySignature,
 ) -> Result<MemberIdentifier, SignatureError> {
     let client_data = read_client_data(&signature.client_data_json).ok_or(SignatureError::Unreadable(
-        "a passkey's client data is not what a browser writes",
+        "a passkey's client data is not valid WebAuthn JSON",
     ))?;
     if client_data.challenge != challenge {
         return Err(SignatureError::Wrong("a passkey's"));
@@ -42,7 +42,7 @@ pub(super) fn verify(
     let key = read_key(&signature.public_key)
         .ok_or(SignatureError::Unreadable("a passkey's key is not a P-256 point"))?;
     let parsed = Signature::from_der(&signature.signature)
-        .map_err(|_| SignatureError::Unreadable("a passkey's signature is not DER"))?;
+        .map_err(|_| SignatureError::Unreadable("a passkey's signature is not DER-encoded"))?;
     let signed = [
         &signature.authenticator_data[..],
         &Sha256::digest(&signature.client_data_json),

@@ -108,7 +108,7 @@ pub(super) fn question(
     signature: &SmartContractWalletSignature,
 ) -> Result<WalletQuestion, SignatureError> {
     let account = AccountId::parse(&signature.account_id).ok_or(SignatureError::Unreadable(
-        "a wallet's account id is not eip155:<number>:<address>",
+        "a wallet's account id must have the form eip155:<number>:<address>",
     ))?;
     if *account.address.as_bytes() == [0; ADDRESS_BYTES] {
         return Err(SignatureError::Unreadable(

@@ -18,20 +18,20 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StateError {
     /// The update creates an inbox that already exists (IDENT-011).
-    #[error("the inbox exists already")]
+    #[error("the inbox already exists")]
     Exists,
     /// The log's first action does not create the inbox (IDENT-011).
     #[error("the inbox does not exist")]
     NoInbox,
     /// The update's inbox id differs from the id derived from the log (IDENT-003).
-    #[error("the inbox id of the update is not the one its log derives")]
+    #[error("the update's inbox id does not match the id derived from its log")]
     WrongInbox,
     /// A signature is a replay: the same signer signed the same text in an earlier update (IDENT-090).
-    #[error("an earlier update has a signature of the same text by the same signer")]
+    #[error("the signer already signed the same text in an earlier update")]
     Replayed,
     /// The identifier that is being added, or that creates the inbox, did not sign the action (IDENT-012,
     /// IDENT-031).
-    #[error("the identifier to be associated did not sign")]
+    #[error("the update is not signed by the identifier being associated")]
     NotSignedByNew,
     /// An addition is authorised by neither a member nor the recovery identifier (IDENT-040).
     #[error("the signer is neither a member nor the recovery identifier")]
@@ -40,7 +40,7 @@ pub enum StateError {
     #[error("a member cannot add itself")]
     AddsItself,
     /// The identifier being added is already a member (IDENT-040).
-    #[error("the identifier is a member already")]
+    #[error("the identifier is already a member")]
     IsMember,
     /// An installation tries to add another installation (IDENT-041).
     #[error("an installation cannot add an installation")]
@@ -53,13 +53,13 @@ pub enum StateError {
     #[error("the new recovery identifier is not a member")]
     RecoveryNotMember,
     /// The signature's chain id differs from the one recorded for its signer (IDENT-046, IDENT-092).
-    #[error("the signature names another chain than the one recorded")]
+    #[error("the signature's chain id differs from the one recorded for its signer")]
     OtherChain,
     /// A handle claim is not signed by a member (IDENT-081).
     #[error("the signer of the claim is not a member")]
     ClaimNotByMember,
     /// The inbox has reached the limit on handle claims (IDENT-080).
-    #[error("the inbox has made {MAX_CLAIMS_PER_INBOX} claims")]
+    #[error("the inbox has reached the limit of {MAX_CLAIMS_PER_INBOX} handle claims")]
     TooManyClaims,
 }
 

@@ -138,9 +138,9 @@ fn an_admitted_update_is_not_verified_again_once_it_is_stored() {
 fn a_damaged_history_is_neither_a_refusal_nor_passed_over() {
     let (log, owner, inbox) = log_of(3);
     for (damage, name) in [
-        (bytes::Bytes::from_static(&[0xff]), "it does not decode"),
-        (bytes::Bytes::new(), "no identity update"),
-        (log.history[0].stored.clone(), "exists already"),
+        (bytes::Bytes::from_static(&[0xff]), "failed to decode it"),
+        (bytes::Bytes::new(), "not an identity update"),
+        (log.history[0].stored.clone(), "already exists"),
     ] {
         let mut damaged = Log {
             history: log.history.clone(),

@@ -94,7 +94,7 @@ pub enum ConfigurationError {
         reason: String,
     },
     /// The GetConfiguration response would be too large.
-    #[error("the public configuration would have {bytes} bytes, more than {PUBLISHED_BYTES_MAX}")]
+    #[error("the public configuration would be {bytes} bytes, exceeding the limit of {PUBLISHED_BYTES_MAX}")]
     TooLarge {
         /// The size of the encoded response, in bytes.
         bytes: usize,

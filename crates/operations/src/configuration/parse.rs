@@ -12,7 +12,7 @@ pub(crate) const IDENTIFIER_BYTES_MAX: usize = 256;
 pub(crate) fn identifier(value: &str) -> Result<String, String> {
     if value.is_empty() || value.len() > IDENTIFIER_BYTES_MAX {
         return Err(format!(
-            "has {} bytes, not 1 to {IDENTIFIER_BYTES_MAX}",
+            "must be 1 to {IDENTIFIER_BYTES_MAX} bytes long, not {}",
             value.len()
         ));
     }
@@ -32,7 +32,7 @@ pub(crate) fn integer(value: &str) -> Result<u64, String> {
     }
     value
         .parse()
-        .map_err(|_| format!("{value} is more than {}", u64::MAX))
+        .map_err(|_| format!("{value} exceeds the maximum of {}", u64::MAX))
 }
 
 /// Parses an [`integer`] from `min` to `max`, inclusive.
@@ -41,7 +41,7 @@ pub(crate) fn number(value: &str, min: u32, max: u32) -> Result<u32, String> {
     u32::try_from(number)
         .ok()
         .filter(|number| (min..=max).contains(number))
-        .ok_or_else(|| format!("{number} is not {min} to {max}"))
+        .ok_or_else(|| format!("must be from {min} to {max}, not {number}"))
 }
 
 /// Parses a value with its type's `FromStr` implementation. The error message quotes the value.
@@ -64,7 +64,7 @@ const WORD_BYTES_MAX: usize = 64;
 pub(crate) fn word(value: &str) -> Result<String, String> {
     if value.len() > WORD_BYTES_MAX || !value.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(format!(
-            "is not at most {WORD_BYTES_MAX} visible ASCII characters"
+            "must consist of at most {WORD_BYTES_MAX} visible ASCII characters"
         ));
     }
     Ok(value.to_owned())
@@ -95,7 +95,7 @@ pub(crate) fn agent_names(value: &str) -> Result<Vec<String>, String> {
 /// Parses a secret 32-byte seed in base64url. The decoder's error is discarded because it would reveal a
 /// character of the secret.
 pub(crate) fn seed(value: &str) -> Result<[u8; 32], String> {
-    base64url::decode_array(value).map_err(|_| "is not 32 bytes as unpadded base64url".to_owned())
+    base64url::decode_array(value).map_err(|_| "must be 32 bytes in unpadded base64url".to_owned())
 }
 
 /// Parses the thumbprint URI of a key (RFC 9278), or an empty string for none.
@@ -104,7 +104,7 @@ pub(crate) fn thumbprint_uri(value: &str) -> Result<Option<String>, String> {
     match thumbprint.map(base64url::decode_array::<32>) {
         Some(Ok(_)) => Ok(Some(value.to_owned())),
         _ if value.is_empty() => Ok(None),
-        _ => Err("is not a thumbprint URI, as `conclave operate backup` prints it".to_owned()),
+        _ => Err("must be a thumbprint URI, as printed by `conclave operate backup`".to_owned()),
     }
 }
 

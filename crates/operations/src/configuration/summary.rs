@@ -15,7 +15,7 @@ impl Settings {
         let (credentials, registration) = self.access(has_app_login);
         let seed = match self.registry.signing_seed {
             Some(_) => "set by a secret",
-            None => "made by the Registry, and kept in its storage",
+            None => "generated and stored by the Registry",
         };
         let request_log = if self.operations.request_logger {
             "on"
@@ -41,7 +41,7 @@ impl Settings {
         const BY_LOGIN: &str = "a user's own devices, or the name that `authenticate` returns";
         let credentials = match &self.credentials {
             Some(credentials) => accepted(credentials),
-            None => "none are asked for".to_owned(),
+            None => "none required".to_owned(),
         };
         let names = registration(&self.registry);
         if !has_app_login {
@@ -69,12 +69,12 @@ fn accepted(credentials: &Credentials) -> String {
 
 fn registration(registry: &RegistryConfiguration) -> String {
     let names = match &registry.policy {
-        NamePolicy::Open => "any free name".to_owned(),
+        NamePolicy::Open => "any available name".to_owned(),
         NamePolicy::Token => return "with a one-time token".to_owned(),
         NamePolicy::Claim(claim) => format!("the name in the claim {claim}"),
         NamePolicy::User(claim) => {
             return format!(
-                "devices of the user in the claim {claim}; names with an API key or a one-time token"
+                "devices of the user in the claim {claim}; other names need an API key or a one-time token"
             );
         }
     };

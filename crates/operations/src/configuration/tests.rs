@@ -416,7 +416,7 @@ fn the_summary_says_who_is_served_beside_the_apps_login() {
         let summary = read(variables).expect("usable").summary(has_app_login);
         [0, 1].map(|row| summary[row][1].as_str().expect("a text").to_owned())
     };
-    assert_eq!(rows(&[], false), ["none are asked for", "any free name"]);
+    assert_eq!(rows(&[], false), ["none required", "any available name"]);
     assert_eq!(
         rows(&[], true),
         [
@@ -427,8 +427,8 @@ fn the_summary_says_who_is_served_beside_the_apps_login() {
     assert_eq!(
         rows(&[("CONCLAVE_OPEN", "true")], true),
         [
-            "the app's login; callers who are not logged in: none are asked for",
-            "a user's own devices, or the name that `authenticate` returns; callers who are not logged in: any free name"
+            "the app's login; callers who are not logged in: none required",
+            "a user's own devices, or the name that `authenticate` returns; callers who are not logged in: any available name"
         ]
     );
     let with_key = [

@@ -38,7 +38,7 @@ const MAX_PONG_WAIT_MS: &str = "MAX_PONG_WAIT_MS";
 const OPERATOR_TOKEN: &str = "OPERATOR_TOKEN";
 
 /// The error message for a variable whose value is a list or an object.
-const NOT_A_TEXT: &str = "is neither a text nor a number nor true or false";
+const NOT_A_TEXT: &str = "must be a string, a number or a boolean";
 
 /// The name pattern of the per-chain variables, as written in the operator's documentation.
 pub const CHAIN_VARIABLES: &str = "CONCLAVE_CHAIN_<number>_RPC_URL";
@@ -130,7 +130,7 @@ impl SettingsBuilder {
     }
 
     fn set_limit(&mut self, own_name: &str, value: &str) -> Result<(), String> {
-        let unknown = || "is not a variable of this service".to_owned();
+        let unknown = || "is not a recognised variable".to_owned();
         let key = Limits::KEYS
             .iter()
             .find(|key| key.to_ascii_uppercase() == own_name)
@@ -151,7 +151,7 @@ impl SettingsBuilder {
         if self.backend.max_pong_wait_ms <= self.backend.keepalive_interval_ms {
             return Err(ConfigurationError::Variable {
                 name: format!("{PREFIX}{MAX_PONG_WAIT_MS}"),
-                reason: "is not longer than the keepalive interval".to_owned(),
+                reason: "must be longer than the keepalive interval".to_owned(),
             });
         }
         let retention = self.backend.retention.validate(now_ns);
@@ -162,7 +162,7 @@ impl SettingsBuilder {
         if !self.is_named {
             return Err(ConfigurationError::Variable {
                 name: format!("{PREFIX}{IDENTIFIER}"),
-                reason: "is not set, and a deployment has no name without it".to_owned(),
+                reason: "is required, because it identifies the deployment".to_owned(),
             });
         }
         let credentials = Credentials::from_variables(self.credentials);
@@ -178,7 +178,7 @@ impl SettingsBuilder {
             if credentials.api_keys.names().any(|name| name == OPERATOR) {
                 return Err(ConfigurationError::Variable {
                     name: format!("{}{OPERATOR}", credentials::API_KEY_PREFIX),
-                    reason: "has the name that the operator's token has in the log".to_owned(),
+                    reason: "this name is reserved for the operator's token".to_owned(),
                 });
             }
             // The operator's token also works as an API key.
@@ -196,7 +196,7 @@ impl SettingsBuilder {
                 .filter(|found| found.signing_keys != SigningKeys::None);
             let with_keys = with_keys.ok_or_else(|| ConfigurationError::Variable {
                 name: format!("{PREFIX}REGISTRY_POLICY"),
-                reason: "names a claim, but no keys are configured to verify tokens".to_owned(),
+                reason: "refers to a claim, but no keys are configured to verify tokens".to_owned(),
             })?;
             with_keys.identify_by(claim).map_err(of_credentials)?;
         }

@@ -38,12 +38,13 @@ impl fmt::Display for Warning {
             ),
             Warning::LocalPush => write!(
                 out,
-                "{PREFIX}PUSH_LOCAL_ORIGINS: every caller can make the backend post to these local servers"
+                "{PREFIX}PUSH_LOCAL_ORIGINS: any caller can make the backend send requests to these local \
+                 servers"
             ),
             Warning::PlainHttpChain { chain_id } => write!(
                 out,
-                "{PREFIX}CHAIN_{chain_id}_RPC_URL: uses plain http, so anybody on the path to the node \
-                 can make a forged wallet signature pass"
+                "{PREFIX}CHAIN_{chain_id}_RPC_URL: uses plain http, so anybody on the network path to the \
+                 node can get a forged wallet signature accepted"
             ),
         }
     }

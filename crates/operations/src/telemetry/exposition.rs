@@ -63,7 +63,7 @@ pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
         text.family(
             "xmtp_auth_rejections_total",
             "counter",
-            "Credentials refused, by reason.",
+            "Rejected credentials, by reason.",
         );
         for (reason, count) in &counters.rejections {
             text.sample("xmtp_auth_rejections_total", &[("reason", reason)], count);
@@ -75,7 +75,7 @@ pub fn exposition(counters: &Counters, gauges: &Gauges) -> String {
     ];
     if fetches.iter().any(|(_, count)| *count > 0) {
         let name = "xmtp_auth_jwks_refresh_total";
-        text.family(name, "counter", "Fetches of the key set, by result.");
+        text.family(name, "counter", "Key set fetches, by result.");
         for (result, count) in fetches.iter().filter(|(_, count)| *count > 0) {
             text.sample(name, &[("result", result)], count);
         }
@@ -92,7 +92,7 @@ pub fn rate_limits(counters: &LimitCounters) -> String {
         text.family(
             name,
             "counter",
-            "Refusals at a limit, by category and kind of caller.",
+            "Rate limit rejections, by category and kind of caller.",
         );
         for counted in &counters.rejections {
             let labels = [
@@ -107,7 +107,7 @@ pub fn rate_limits(counters: &LimitCounters) -> String {
         text.family(
             name,
             "counter",
-            "Counts of callers that were forgotten for lack of memory.",
+            "Per-caller rate limit counters evicted to free memory.",
         );
         text.sample(name, &[], counters.evictions);
     }
@@ -115,15 +115,19 @@ pub fn rate_limits(counters: &LimitCounters) -> String {
 }
 
 fn gauges_of_process(text: &mut Text, gauges: &Gauges) {
-    text.family("xmtp_backend_info", "gauge", "The build that answers.");
+    text.family("xmtp_backend_info", "gauge", "Build version of the backend.");
     text.sample("xmtp_backend_info", &[("version", gauges.version)], 1);
     text.family("xmtp_backend_ready", "gauge", "1 while health reports SERVING.");
     text.sample("xmtp_backend_ready", &[], u8::from(gauges.is_ready));
-    text.family("xmtp_auth_keys", "gauge", "Keys that tokens may be signed with.");
+    text.family(
+        "xmtp_auth_keys",
+        "gauge",
+        "Number of keys trusted to sign tokens.",
+    );
     text.sample("xmtp_auth_keys", &[], gauges.key_count);
     let name = "conclave_counting_since_seconds";
-    let help = "When the process that answers began to count, since the Unix epoch. Another value is another process: \
-                its counters are its own.";
+    let help = "Unix time at which the responding process started counting. A different value means a \
+                different process, with its own counters.";
     text.family(name, "gauge", help);
     text.sample(name, &[], gauges.counting_since_seconds);
 }
@@ -133,7 +137,7 @@ fn gauges_of_deployment(text: &mut Text, gauges: &Gauges) {
         (
             "conclave_last_sequence_id",
             gauges.last_sequence_id,
-            "The newest sequence id that was handed out, in the whole deployment.",
+            "The highest sequence id assigned in the whole deployment.",
         ),
         (
             "conclave_closed_boundary_sequence_id",
@@ -150,7 +154,7 @@ fn gauges_of_deployment(text: &mut Text, gauges: &Gauges) {
 
 fn shards(text: &mut Text, gauges: &Gauges) {
     let name = "conclave_shard_capacity_bytes";
-    text.family(name, "gauge", "The most bytes that one shard can store.");
+    text.family(name, "gauge", "The storage capacity of one shard, in bytes.");
     text.sample(name, &[], gauges.shard_capacity_bytes);
     let name = "conclave_shard_up";
     text.family(name, "gauge", "1 if the shard reported its size.");
@@ -162,7 +166,7 @@ fn shards(text: &mut Text, gauges: &Gauges) {
         );
     }
     let name = "conclave_archive_capacity_bytes";
-    text.family(name, "gauge", "The most bytes in the archive of one shard.");
+    text.family(name, "gauge", "The capacity of one shard's archive, in bytes.");
     text.sample(name, &[], gauges.archive_capacity_bytes);
     for (name, help, value) in SHARD_FAMILIES {
         text.family(name, "gauge", help);
@@ -190,17 +194,17 @@ const SHARD_FAMILIES: [ShardFamily; 5] = [
     ),
     (
         "conclave_archive_lag_seconds",
-        "How long ago the shard's oldest waiting body should have moved.",
+        "How long the shard's oldest unarchived body has been overdue for archiving.",
         |shard| shard.archive_lag_seconds,
     ),
     (
         "conclave_more_shards_advised",
-        "1 if the shard is 40 % full although its archive keeps up.",
+        "1 if the shard is at least 40% full even though archiving is keeping up.",
         |shard| shard.needs_more_shards.into(),
     ),
     (
         "conclave_shard_paused",
-        "1 while a reshard pauses the shard's publishes.",
+        "1 while publishing to the shard is paused for a reshard.",
         |shard| shard.is_paused.into(),
     ),
 ];
@@ -212,14 +216,14 @@ const ACTIVITY_FAMILIES: [(Family, &str, &str, &str, &str); 5] = [
         "xmtp_publish_envelopes_total",
         "counter",
         "outcome",
-        "Envelopes in publishes, by outcome.",
+        "Envelopes in publish requests, by outcome.",
     ),
     (
         Family::PublishRejections,
         "xmtp_publish_rejections_total",
         "counter",
         "reason",
-        "Invalid publishes, by reason.",
+        "Invalid publish requests, by reason.",
     ),
     (
         Family::StreamSessions,
@@ -240,7 +244,7 @@ const ACTIVITY_FAMILIES: [(Family, &str, &str, &str, &str); 5] = [
         "xmtp_scw_verifications_total",
         "counter",
         "result",
-        "Checked signatures of smart contract wallets, by result.",
+        "Smart contract wallet signature verifications, by result.",
     ),
 ];
 
@@ -267,25 +271,25 @@ const ROUTE_FAMILIES: [RouteFamily; 4] = [
     (
         "grpc_server_started_total",
         "counter",
-        "Requests that came.",
+        "Requests received.",
         |route| route.started,
     ),
     (
         "grpc_server_in_flight",
         "gauge",
-        "Requests that are not over.",
+        "Requests in progress.",
         |route| route.in_flight,
     ),
     (
         "grpc_server_request_bytes_total",
         "counter",
-        "Bytes of request bodies, of requests that are over.",
+        "Request body bytes of completed requests.",
         |route| route.request_bytes,
     ),
     (
         "grpc_server_response_bytes_total",
         "counter",
-        "Bytes of response bodies, of requests that are over.",
+        "Response body bytes of completed requests.",
         |route| route.response_bytes,
     ),
 ];
@@ -315,7 +319,7 @@ fn routes(text: &mut Text, routes: &[RouteCounters]) {
     text.family(
         "grpc_server_handled_total",
         "counter",
-        "Requests that are over, by code.",
+        "Completed requests, by status code.",
     );
     for (labels, code, times) in &handled {
         let labels = [&labels[..], &[("grpc_code", code.as_str())]].concat();
@@ -325,7 +329,7 @@ fn routes(text: &mut Text, routes: &[RouteCounters]) {
     text.family(
         name,
         "histogram",
-        "How long requests took until their response had ended.",
+        "Request duration in seconds, up to the end of the response.",
     );
     for (labels, code, times) in &handled {
         text.histogram(

@@ -18,7 +18,7 @@ const FAMILIES: [(&str, &[&str], &str); 3] = [
     (
         "deliveries",
         &["channel", "outcome"],
-        "Ended push deliveries of the whole deployment, by channel and outcome.",
+        "Completed push deliveries of the whole deployment, by channel and outcome.",
     ),
 ];
 

@@ -62,15 +62,14 @@ impl Recipient {
     fn find(sql: &impl Sql, owner: &Owner) -> Result<Option<Self>, Failure> {
         match Self::load(sql, &owner.id)? {
             Some(found) if !bool::from(found.secret_hash.ct_eq(&owner.secret_hash)) => Err(Failure::Refused(
-                Status::permission_denied("the recipient has another secret"),
+                Status::permission_denied("the recipient secret does not match"),
             )),
             found => Ok(found),
         }
     }
 
     pub(super) fn of(sql: &impl Sql, owner: &Owner) -> Result<Self, Failure> {
-        Self::find(sql, owner)?
-            .ok_or_else(|| Failure::Refused(Status::not_found("there is no such recipient")))
+        Self::find(sql, owner)?.ok_or_else(|| Failure::Refused(Status::not_found("recipient not found")))
     }
 
     pub(super) fn id(&self) -> &Bytes {
@@ -137,7 +136,7 @@ impl Dispatcher {
         });
         // The Worker has already validated the target, but it may be running with older or newer settings.
         let (channel, host, target) = target
-            .ok_or_else(|| Failure::Refused(Status::unavailable("the settings for push are changing")))?;
+            .ok_or_else(|| Failure::Refused(Status::unavailable("the push settings are being updated")))?;
         let id = Value::Blob(call.owner.id.clone());
         sql.transaction(|| {
             let known = Recipient::find(sql, &call.owner)?;
@@ -241,7 +240,7 @@ impl Dispatcher {
     pub(super) fn check_capacity(&self, sql: &impl Sql) -> Result<(), Failure> {
         match sql.size_bytes()? < self.capacity_bytes {
             true => Ok(()),
-            false => Err(exhausted("the deployment's storage for push is full".to_owned())),
+            false => Err(exhausted("the deployment's push storage is full".to_owned())),
         }
     }
 
@@ -260,7 +259,7 @@ impl Dispatcher {
         )?;
         let max = self.limit(ACCOUNT_RECIPIENTS_MAX, payer);
         if rows.first().map_or(Ok(0), |row| row.unsigned(0))? >= max {
-            return Err(exhausted(format!("a caller may have {max} recipients")));
+            return Err(exhausted(format!("a caller can have at most {max} recipients")));
         }
         sql.execute(
             "INSERT INTO account (id, recipients) VALUES (?, 1) \

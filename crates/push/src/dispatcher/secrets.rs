@@ -51,7 +51,7 @@ fn vapid_key(sql: &impl Sql, randomness: &mut dyn Randomness) -> Result<SigningK
     })?;
     SigningKey::from_slice(&bytes).map_err(|_| SqlError::Shape {
         column: 0,
-        expected: "a key of P-256",
+        expected: "a P-256 key",
         found: "other bytes",
     })
 }

@@ -123,7 +123,7 @@ impl Dispatcher {
             let plan = self.plan(sql, update)?;
             let recipient = &plan.recipient;
             for add in &update.changes.adds {
-                let no_head = || Failure::Refused(Status::internal("a shard gave no head for a topic"));
+                let no_head = || Failure::Refused(Status::internal("a shard returned no head for a topic"));
                 store(sql, recipient, add, *heads.get(&add.topic).ok_or_else(no_head)?)?;
             }
             for topic in &plan.removed {
@@ -162,7 +162,7 @@ impl Dispatcher {
                 let max = self.limit(ACCOUNT_SUBSCRIBERS_MAX, &update.payer);
                 if has_subscribers(sql, &add.topic, recipient.account(), max)? {
                     return Err(exhausted(format!(
-                        "adds[{index}]: a caller may have {max} recipients on one topic"
+                        "adds[{index}]: a caller can have at most {max} recipients on one topic"
                     )));
                 }
             }
@@ -188,11 +188,13 @@ impl Dispatcher {
     fn check_room(&self, sql: &impl Sql, plan: &Plan, update: &Update) -> Result<(), Failure> {
         let max = self.settings.max_topics;
         if plan.after(plan.recipient.topic_count) > u64::from(max) {
-            return Err(exhausted(format!("a recipient may have {max} topics")));
+            return Err(exhausted(format!("a recipient can have at most {max} topics")));
         }
         let max = self.limit(ACCOUNT_SUBSCRIPTIONS_MAX.max(max).into(), &update.payer);
         if plan.after(subscriptions_of(sql, plan.recipient.account())?) > max {
-            return Err(exhausted(format!("a caller may have {max} subscriptions")));
+            return Err(exhausted(format!(
+                "a caller can have at most {max} subscriptions"
+            )));
         }
         self.check_capacity(sql)
     }

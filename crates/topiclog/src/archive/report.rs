@@ -66,17 +66,20 @@ pub(crate) fn describe(
         advice.push(format!("cannot use its archive: {}", progress.failure));
     }
     if is_on && 10 * progress.bytes >= 8 * settings.capacity_bytes() {
-        advice.push("has used 80 % or more of its archive; raise CONCLAVE_ARCHIVE_CAPACITY_MIB".to_owned());
+        advice.push(
+            "has used at least 80% of its archive capacity; raise CONCLAVE_ARCHIVE_CAPACITY_MIB".to_owned(),
+        );
     }
     if is_behind {
         advice.push(format!(
-            "is {} h behind in moving bodies to its archive",
+            "is {} h behind on archiving envelope bodies",
             lag_seconds / 3_600
         ));
     }
     if catalog::needs_borrowed(sql)? {
         advice.push(
-            "is still copying its share of the archive after a reshard; until then, a backup is larger"
+            "is still copying its share of the archive after a reshard; backups will be larger until it \
+             finishes"
                 .to_owned(),
         );
     }

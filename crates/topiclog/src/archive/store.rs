@@ -151,7 +151,7 @@ impl<P: ObjectPlatform> Store<P> {
         // Report even a timeout as UNAVAILABLE, because a streaming client would take DEADLINE_EXCEEDED to
         // mean that it had missed a Ping.
         let parts = parts.map_err(|failure| {
-            Status::unavailable(format!("the archive cannot be read: {}", failure.message))
+            Status::unavailable(format!("failed to read the archive: {}", failure.message))
         })?;
         for (index, (_, range)) in ranges.iter().enumerate() {
             if parts
@@ -222,5 +222,5 @@ impl<P: ObjectPlatform> Store<P> {
 }
 
 pub(crate) fn damaged(name: &str) -> Status {
-    Status::internal(format!("the segment {name} of the archive is missing or damaged"))
+    Status::internal(format!("archive segment {name} is missing or corrupt"))
 }

@@ -156,7 +156,7 @@ impl<P: Platform> Backend<P> {
         }
         if callers.borrow().access.signers.is_empty() {
             return Err(Status::unavailable(
-                "the agent's proof cannot be checked, because the Registry does not answer",
+                "cannot verify the agent's proof because the Registry is not responding",
             ));
         }
         let proven = verified.map_err(proof_refused)?;

@@ -125,17 +125,17 @@ impl<P: Platform> Backend<P> {
         let settings = self.file_settings()?;
         let digest = request.content_digest[..].try_into().map(Digest).map_err(|_| {
             let length = request.content_digest.len();
-            Status::invalid_argument(format!("content_digest has {length} bytes, not 32"))
+            Status::invalid_argument(format!("content_digest must be 32 bytes, not {length}"))
         })?;
         let length = request.content_length;
         let max_bytes = settings.max_bytes;
         if !(1..=max_bytes.into()).contains(&length) {
             return Err(Status::invalid_argument(format!(
-                "content_length is {length}, not 1 to {max_bytes}"
+                "content_length must be from 1 to {max_bytes}, not {length}"
             )));
         }
         let base_url = settings.base_url.as_ref().ok_or_else(|| {
-            Status::failed_precondition("the address of the files is unknown: set CONCLAVE_FILES_URL")
+            Status::failed_precondition("the base URL for files is unknown; set CONCLAVE_FILES_URL")
         })?;
         let payer = (self.configuration.budgets.payer(payers(&context.caller)))
             .filter(|_| self.configuration.limit_scale.is_enabled);
@@ -244,7 +244,7 @@ impl<P: Platform> Backend<P> {
         mut read: impl AsyncFnMut(usize) -> Result<Bytes, Status>,
         context: &CallContext,
     ) -> Result<(), Status> {
-        let wrong_length = || Status::invalid_argument(format!("the body does not have {length} bytes"));
+        let wrong_length = || Status::invalid_argument(format!("the body must be exactly {length} bytes"));
         let mut hash = Sha256::new();
         let mut rest = length;
         let mut memory = self.acquire_for_transfer(0, context).await?;
@@ -281,7 +281,7 @@ impl<P: Platform> Backend<P> {
             return Err(wrong_length());
         }
         if hash.finalize()[..] != pieces.digest[..] {
-            return Err(Status::invalid_argument("the body does not have the digest"));
+            return Err(Status::invalid_argument("the body does not match the digest"));
         }
         Ok(())
     }
@@ -323,7 +323,7 @@ impl<P: Platform> Backend<P> {
     fn file_settings(&self) -> Result<&FileSettings, Status> {
         Some(&self.configuration.files)
             .filter(|settings| settings.is_enabled)
-            .ok_or_else(|| Status::unimplemented("this deployment stores no files"))
+            .ok_or_else(|| Status::unimplemented("this deployment does not store files"))
     }
 }
 

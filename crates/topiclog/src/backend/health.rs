@@ -53,7 +53,7 @@ impl<P: Platform> Backend<P> {
     ) -> Result<Vec<u8>, Status> {
         let HealthCheckRequest { service } = decode(message)?;
         if !is_known(&service) {
-            return Err(Status::not_found("there is no service of that name"));
+            return Err(Status::not_found("unknown service"));
         }
         Ok(self.health(context).await.encode_to_vec())
     }

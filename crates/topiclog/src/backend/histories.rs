@@ -94,7 +94,7 @@ impl<P: Platform> Backend<P> {
             let page: PageResponse = decode_message(answer)?;
             let is_last = !page.cut_by_bytes && !page.continuation.is_some_and(|page| page.has_more);
             if page.envelopes.is_empty() && !is_last && max_bytes == STREAM_FRAME_BYTES {
-                return Err(Status::internal("a stored envelope is longer than any may be"));
+                return Err(Status::internal("a stored envelope exceeds the maximum size"));
             }
             max_bytes = STREAM_FRAME_BYTES;
             let mut rest = &page.envelopes[..];
@@ -105,7 +105,7 @@ impl<P: Platform> Backend<P> {
                 let index = logs[first..]
                     .iter()
                     .position(|(_, log)| log.topic.as_bytes() == topic)
-                    .ok_or_else(|| Status::internal("a page holds a topic that was not asked for"))?;
+                    .ok_or_else(|| Status::internal("a page contains a topic that was not requested"))?;
                 first += index;
                 self.take(&mut logs[first].1, run)?;
                 rest = after;
@@ -120,7 +120,7 @@ impl<P: Platform> Backend<P> {
         let mut entries = Vec::with_capacity(run.len());
         for stored in run {
             let (head, entry) = to_entry(stored)
-                .ok_or_else(|| Status::internal("a stored envelope has no id, time or hash"))?;
+                .ok_or_else(|| Status::internal("a stored envelope is missing its id, timestamp or hash"))?;
             log.head = head;
             log.is_stored |= entry.message_hash == log.message_hash;
             entries.push(entry);

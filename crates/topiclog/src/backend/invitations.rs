@@ -21,7 +21,7 @@ pub(super) fn first_too_large(publish: &AdmittedPublish) -> Option<PublishFailur
         envelope.stored_bytes().len() > ENVELOPE_BYTES_MAX
             && invitation_topic::owner(envelope.topic().as_bytes()).is_some()
     })?;
-    let why = format_args!("an invitation topic takes at most {ENVELOPE_BYTES_MAX} bytes");
+    let why = format_args!("an envelope on an invitation topic must be at most {ENVELOPE_BYTES_MAX} bytes");
     Some(PublishFailure::not_admitted(index, Reason::TooLarge, why))
 }
 

@@ -278,9 +278,9 @@ impl<P: Platform> Backend<P> {
                     .await
             }
             Some(Route::GetInstance) => self.ask_sequencer("instance", context).await,
-            Some(Route::GetStatus) if !context.caller.is_operator() => {
-                Err(Status::permission_denied("GetStatus needs the operator's token"))
-            }
+            Some(Route::GetStatus) if !context.caller.is_operator() => Err(Status::permission_denied(
+                "GetStatus requires the operator's token",
+            )),
             Some(Route::GetStatus) => self.ask_sequencer("status", context).await,
             Some(Route::GetSigner) => self.get_signer(message, context).await,
             Some(Route::GetCaller) => registry::get_caller(message, &context.caller),
@@ -381,7 +381,7 @@ impl<P: Platform> Backend<P> {
         let max = self.configuration.limits.max_request_bytes;
         if wire_length as u64 > max {
             return Err(Status::out_of_range(format!(
-                "the request of {wire_length} bytes is longer than max_request_bytes, {max}"
+                "the request is {wire_length} bytes, which exceeds max_request_bytes ({max})"
             )));
         }
         Ok(())
@@ -400,5 +400,5 @@ impl<P: Platform> Backend<P> {
 /// succeed.
 fn decode<T: Message + Default>(message: Bytes) -> Result<T, Status> {
     T::decode(message)
-        .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))
+        .map_err(|error| Status::invalid_argument(format!("failed to decode the request: {error}")))
 }

@@ -250,7 +250,8 @@ impl<P: Platform> Backend<P> {
     fn shard_of_deletable(&self, topic: &Topic) -> Result<ObjectName, Status> {
         if topic.kind() == TopicKind::IdentityUpdate {
             return Err(Status::failed_precondition(
-                "an inbox's identity log cannot be deleted: anybody could publish its old updates again, without its revocations",
+                "an inbox's identity log cannot be deleted, because anyone could then republish its old \
+                 updates without the revocations",
             ));
         }
         Ok(ObjectName::Shard(self.routing.shard_of(topic.as_bytes())))

@@ -152,7 +152,7 @@ fn metas(publish: &AdmittedPublish, receipts: &[Receipt]) -> Result<Vec<wire::En
             receipt.map(|receipt| to_meta(admitted, receipt))
         })
         .collect::<Option<_>>()
-        .ok_or_else(|| Status::internal("a shard answered fewer receipts than it was given envelopes"))
+        .ok_or_else(|| Status::internal("a shard returned fewer receipts than the number of envelopes sent"))
 }
 
 fn to_meta(admitted: &Admitted, receipt: &Receipt) -> wire::EnvelopeMeta {

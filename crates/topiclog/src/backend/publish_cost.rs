@@ -60,7 +60,7 @@ pub(super) fn charge(meter: &Meter, caller: &Caller, envelopes: &[Admitted]) -> 
     }
     if invitations > 0 && caller.agent().is_none() {
         return Err(Status::permission_denied(
-            "publishing to an invitation topic needs the proof of an agent",
+            "publishing to an invitation topic requires an agent's proof",
         ));
     }
     meter.spend(Category::Invitation, invitations)?;

@@ -69,7 +69,7 @@ impl<P: Platform> Backend<P> {
 /// Handles GetCaller without calling the Registry.
 pub(super) fn get_caller(request: Bytes, caller: &Caller) -> Result<Vec<u8>, Status> {
     let GetCallerRequest {} = GetCallerRequest::decode(request)
-        .map_err(|error| Status::invalid_argument(format!("the request does not decode: {error}")))?;
+        .map_err(|error| Status::invalid_argument(format!("failed to decode the request: {error}")))?;
     let response = GetCallerResponse {
         user_id: caller.login().user().map(ToString::to_string),
         has_users: *caller.login() != Login::NotOffered,

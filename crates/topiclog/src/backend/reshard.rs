@@ -29,7 +29,8 @@ impl<P: Platform> Backend<P> {
                 ..
             }) if id.is_some() => {
                 return Err(Status::aborted(
-                    "the reshard was given up: somebody ran `abort-reshard`, or an object failed in the pause, or this command was silent for an hour",
+                    "the reshard was aborted: someone ran `abort-reshard`, an object failed during the \
+                     pause, or this command was out of contact for an hour",
                 ));
             }
             None => (self.begin(layout.shard_count, count).await?, Stage::Joined),

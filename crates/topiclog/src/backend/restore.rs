@@ -116,7 +116,7 @@ impl<P: Platform> Backend<P> {
     async fn check_fits(&self, plan: &RestorePlan, objects: &[ObjectName]) -> Result<(), Status> {
         if plan.identifier != self.configuration.identifier {
             return Err(Status::failed_precondition(format!(
-                "the backup needs CONCLAVE_IDENTIFIER = {:?}, but this deployment has {:?}",
+                "the backup requires CONCLAVE_IDENTIFIER = {:?}, but this deployment has {:?}",
                 plan.identifier, self.configuration.identifier
             )));
         }
@@ -128,7 +128,7 @@ impl<P: Platform> Backend<P> {
         if plan.keep_registry && self.registry_keys().await?["firstKey"].as_str() != plan.first_key.as_deref()
         {
             return Err(Status::failed_precondition(
-                "the Registry cannot be kept, because the backup comes from a Registry with another key",
+                "the Registry cannot be kept, because the backup comes from a Registry with a different key",
             ));
         }
         Ok(())

@@ -119,7 +119,7 @@ pub(super) fn short_request_bytes(path: &str) -> Option<u64> {
 /// invoked as the wrong kind of call.
 pub(super) fn not_served(path: &str) -> Status {
     if find(path).is_some() {
-        return Status::unimplemented(format!("{path} is not called this way"));
+        return Status::unimplemented(format!("wrong call type (unary or streaming) for {path}"));
     }
-    Status::unimplemented(format!("there is no RPC {path}"))
+    Status::unimplemented(format!("unknown RPC {path}"))
 }

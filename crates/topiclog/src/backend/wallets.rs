@@ -86,7 +86,7 @@ fn read(request: VerifySmartContractWalletSignaturesRequest) -> Result<Vec<Chain
         .collect::<Result<_, _>>()?;
     read.into_iter()
         .map(|question| {
-            question.ok_or_else(|| Status::unavailable("a signature is of a chain that cannot be asked"))
+            question.ok_or_else(|| Status::unavailable("a signature is for an unsupported chain"))
         })
         .collect()
 }
@@ -98,14 +98,14 @@ fn read_one(index: usize, signature: Signature) -> Result<Option<ChainQuestion>,
         .hash
         .as_ref()
         .try_into()
-        .map_err(|_| malformed("the hash does not have 32 bytes"))?;
+        .map_err(|_| malformed("the hash must be 32 bytes"))?;
     let (namespace, _) = split_caip10(&signature.account_id)
         .ok_or_else(|| malformed("the account id is not a CAIP-10 account id"))?;
     if namespace != EVM_NAMESPACE {
         return Ok(None);
     }
     let account = AccountId::parse(&signature.account_id)
-        .ok_or_else(|| malformed("the account id is not eip155:<number>:<address>"))?;
+        .ok_or_else(|| malformed("the account id must have the form eip155:<number>:<address>"))?;
     Ok(Some(ChainQuestion {
         account,
         block: signature

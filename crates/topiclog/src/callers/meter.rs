@@ -138,7 +138,7 @@ impl Meter {
             .filter_map(|topic| invitation_topic::owner(topic.as_bytes()));
         if owners.any(|owner| Some(owner) != self.agent) {
             return Err(Status::permission_denied(
-                "reading an invitation topic needs the proof of its agent",
+                "reading an invitation topic requires the proof of the agent that owns it",
             ));
         }
         Ok(())

@@ -48,8 +48,9 @@ impl Body {
         }
         let line_end = bytes.iter().position(|byte| *byte == b'\n');
         let data = bytes.split_off(line_end.map_or(bytes.len(), |at| at + 1));
-        let fields = serde_json::from_slice(&bytes)
-            .map_err(|error| Status::invalid_argument(format!("the first line is not JSON: {error}")))?;
+        let fields = serde_json::from_slice(&bytes).map_err(|error| {
+            Status::invalid_argument(format!("the first line is not valid JSON: {error}"))
+        })?;
         Ok(Self { fields, data })
     }
 
@@ -67,7 +68,7 @@ impl Body {
         self.fields[name]
             .as_str()
             .map(str::to_owned)
-            .ok_or_else(|| invalid(name, &"text is required"))
+            .ok_or_else(|| invalid(name, &"expected a string"))
     }
 
     /// Returns the string in the field `name`, or `None` if the field is missing or null.
@@ -93,7 +94,7 @@ impl Body {
     /// # Errors
     /// INVALID_ARGUMENT if the field is missing or is not hexadecimal.
     pub(super) fn hex(&self, name: &str) -> Result<Vec<u8>, Status> {
-        hex::decode(self.text(name)?).map_err(|_| invalid(name, &"pairs of hexadecimal digits are required"))
+        hex::decode(self.text(name)?).map_err(|_| invalid(name, &"expected pairs of hexadecimal digits"))
     }
 
     /// Returns the integer in the field `name`.
@@ -107,11 +108,7 @@ impl Body {
         number.filter(|number| range.contains(number)).ok_or_else(|| {
             invalid(
                 name,
-                &format!(
-                    "a whole number from {} to {} is required",
-                    range.start(),
-                    range.end()
-                ),
+                &format!("expected an integer from {} to {}", range.start(), range.end()),
             )
         })
     }

@@ -270,10 +270,11 @@ impl RestorePlan {
     pub fn check_schema(&self, kind: &str, schema: &Schema) -> Result<(), Status> {
         let reason = match self.schema_versions.get(kind).copied() {
             None => format!(
-                "the backup has no schema version for {kind:?}; restore it with the release that made it"
+                "the backup has no schema version for {kind:?}; restore it with the release that created it"
             ),
             Some(version) if version < u64::from(schema.baseline) => format!(
-                "the backup has schema version {version} for {kind:?}, and this release reads none before {}; restore it with the release that made it",
+                "the backup has schema version {version} for {kind:?}, but this release requires at least \
+                 {}; restore it with the release that created it",
                 schema.baseline
             ),
             Some(version) if version > u64::from(schema.current()) => format!(

@@ -38,7 +38,7 @@ impl Command {
             },
             "delete-file" => Self::DeleteFile(
                 Digest::parse(&body.text("digest")?)
-                    .ok_or_else(|| invalid("digest", &"64 hexadecimal digits in lower case are required"))?,
+                    .ok_or_else(|| invalid("digest", &"expected 64 lowercase hexadecimal digits"))?,
             ),
             "suspend-name" => Self::SuspendName(body.parse("name")?),
             "resume-name" => Self::ResumeName(body.parse("name")?),
@@ -330,7 +330,7 @@ fn object_in(body: &Body) -> Result<ObjectName, Status> {
 
 /// Returns the error for a command that refers to an object that does not exist in this deployment.
 pub(crate) fn no_such_object(name: &str) -> Status {
-    invalid("object", &format!("this deployment has no {name:?}"))
+    invalid("object", &format!("this deployment has no object {name:?}"))
 }
 
 fn shards_in(body: &Body) -> Result<u32, Status> {

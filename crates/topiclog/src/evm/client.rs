@@ -37,13 +37,13 @@ pub const CONCURRENT_REQUESTS: usize = 6;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
     /// The deadline passed.
-    #[error("no answer in time")]
+    #[error("timed out")]
     DeadlineExceeded,
     /// The HTTP status was not 200.
     #[error("HTTP status {0}")]
     HttpStatus(u16),
     /// The response exceeds the size limit.
-    #[error("its answer is too long")]
+    #[error("the response is too large")]
     TooLong,
     /// The connection failed.
     #[error("the connection failed")]
@@ -356,7 +356,7 @@ impl<T: Transport> Chains for EvmChains<T> {
                 Some(verdicts) => verdicts,
                 None => {
                     self.transport
-                        .log("no verdicts on the wallet signatures of an update in time");
+                        .log("timed out checking the wallet signatures of an identity update");
                     vec![WalletVerdict::Unavailable; questions.len()]
                 }
             }

@@ -40,25 +40,25 @@ const ID: u64 = 1;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NodeFault {
     /// The HTTP request failed.
-    #[error("the node cannot be asked: {0}")]
+    #[error("the request to the node failed: {0}")]
     Transport(#[from] TransportError),
     /// The response is not a valid JSON-RPC response for the method.
-    #[error("the node's answer cannot be read: {0}")]
+    #[error("invalid response from the node: {0}")]
     Unreadable(&'static str),
     /// The node returned a JSON-RPC error.
-    #[error("the node answers with error {code}")]
+    #[error("the node returned error {code}")]
     Refused {
         /// The JSON-RPC error code.
         code: i64,
     },
     /// The node has no such block: the node lags behind, has pruned it, or the block does not exist yet.
-    #[error("the node has no block {number}")]
+    #[error("the node does not have block {number}")]
     NoSuchBlock {
         /// The number of the requested block.
         number: u64,
     },
     /// The node returned a different block from the one requested.
-    #[error("the node answers about block {answered}, not {asked}")]
+    #[error("the node returned block {answered} instead of {asked}")]
     OtherBlock {
         /// The number of the requested block.
         asked: u64,
@@ -66,16 +66,16 @@ pub enum NodeFault {
         answered: u64,
     },
     /// The call ran on a different chain from the expected one.
-    #[error("the node is not on this chain")]
+    #[error("the node is on a different chain")]
     OtherChain,
     /// The node's gas limit is too low to reach a verdict.
-    #[error("the node allows too little gas for a verdict")]
+    #[error("the node's gas limit is too low to check the signature")]
     TooLittleGas,
     /// The node reported two blocks that cannot belong to the same chain.
     #[error("the node's blocks contradict each other")]
     Contradiction,
     /// The node's newest block is too old for its response to be trusted.
-    #[error("the node's newest block is {age_seconds} s old")]
+    #[error("the node's latest block is {age_seconds} s old")]
     StaleHead {
         /// The age of the node's newest block, in seconds.
         age_seconds: u64,
@@ -157,10 +157,10 @@ struct WireBlock {
 }
 
 fn read<R: DeserializeOwned>(body: &[u8]) -> Result<Option<R>, NodeFault> {
-    let answer: Answer<R> =
-        serde_json::from_slice(body).map_err(|_| NodeFault::Unreadable("it is no answer to this method"))?;
+    let answer: Answer<R> = serde_json::from_slice(body)
+        .map_err(|_| NodeFault::Unreadable("not a JSON-RPC response for this method"))?;
     if answer.id != ID {
-        return Err(NodeFault::Unreadable("it answers another request"));
+        return Err(NodeFault::Unreadable("the id does not match the request"));
     }
     match answer.error {
         Some(ErrorObject { code }) => Err(NodeFault::Refused { code }),
@@ -176,10 +176,10 @@ pub fn read_block(body: &[u8], asked: BlockChoice) -> Result<Header, NodeFault> 
     let Some(block) = read::<WireBlock>(body)? else {
         return Err(match asked {
             BlockChoice::Number(number) => NodeFault::NoSuchBlock { number },
-            BlockChoice::Latest => NodeFault::Unreadable("it has no newest block"),
+            BlockChoice::Latest => NodeFault::Unreadable("the latest block is missing"),
         });
     };
-    let number = read_quantity(&block.number).ok_or(NodeFault::Unreadable("a block's number is none"))?;
+    let number = read_quantity(&block.number).ok_or(NodeFault::Unreadable("malformed block number"))?;
     if let BlockChoice::Number(asked) = asked
         && asked != number
     {
@@ -192,9 +192,9 @@ pub fn read_block(body: &[u8], asked: BlockChoice) -> Result<Header, NodeFault> 
         block: Block {
             number,
             timestamp_seconds: read_quantity(&block.timestamp)
-                .ok_or(NodeFault::Unreadable("a block's time is none"))?,
+                .ok_or(NodeFault::Unreadable("malformed block timestamp"))?,
         },
-        hash: read_bytes(&block.hash).ok_or(NodeFault::Unreadable("a block's hash is none"))?,
+        hash: read_bytes(&block.hash).ok_or(NodeFault::Unreadable("malformed block hash"))?,
     })
 }
 
@@ -203,12 +203,12 @@ pub fn read_block(body: &[u8], asked: BlockChoice) -> Result<Header, NodeFault> 
 /// # Errors
 /// [`NodeFault`] if the response is not a verdict from the validator program on the chain `chain_id`.
 pub fn read_verdict(body: &[u8], chain_id: u64) -> Result<bool, NodeFault> {
-    let result = read::<String>(body)?.ok_or(NodeFault::Unreadable("a call has no result"))?;
+    let result = read::<String>(body)?.ok_or(NodeFault::Unreadable("the call has no result"))?;
     let answer: [u8; ANSWER_BYTES] =
-        read_bytes(&result).ok_or(NodeFault::Unreadable("a call's result is no verdict"))?;
+        read_bytes(&result).ok_or(NodeFault::Unreadable("the call's result is not a verdict"))?;
     let (verdict, chain) = answer
         .split_first()
-        .ok_or(NodeFault::Unreadable("a call's result is empty"))?;
+        .ok_or(NodeFault::Unreadable("the call's result is empty"))?;
     let (high, low) = chain.split_at(chain.len() - size_of::<u64>());
     if high.iter().any(|byte| *byte != 0) || low != chain_id.to_be_bytes() {
         return Err(NodeFault::OtherChain);
@@ -365,7 +365,7 @@ mod tests {
             ),
             (
                 r#"{"id":2,"result":"0x01"}"#,
-                NodeFault::Unreadable("it answers another request"),
+                NodeFault::Unreadable("the id does not match the request"),
             ),
         ] {
             assert_eq!(read_verdict(body.as_bytes(), 1), Err(fault), "{body}");

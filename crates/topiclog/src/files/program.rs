@@ -90,7 +90,7 @@ impl<P: ObjectPlatform> Files<P> {
             calls::FINISH => self.finish(&decode_request(request)?),
             calls::ABANDON => self.abandon(&decode_request(request)?),
             _ => Err(Status::unimplemented(format!(
-                "the object of the files has no method {method:?}"
+                "the files object has no method {method:?}"
             ))),
         };
         if response.is_ok() {
@@ -142,7 +142,7 @@ impl<P: ObjectPlatform> Files<P> {
         let digest = &request.digest[..];
         let allowed = tickets::find(sql, &request.secret, digest, self.now_ms())
             .map_err(from_sql_error)?
-            .ok_or_else(|| Status::permission_denied("the upload was not created, or its time is over"))?;
+            .ok_or_else(|| Status::permission_denied("the upload was never created or has expired"))?;
         let stored = index.length_of(digest).map_err(from_sql_error)?;
         // The ticket's length must match the stored file's as well. Otherwise a caller could renew a large
         // file for the price of one byte.
@@ -152,7 +152,7 @@ impl<P: ObjectPlatform> Files<P> {
             .any(|length| length != allowed.length)
         {
             return Err(Status::invalid_argument(format!(
-                "the upload was created for {} bytes, but the file has another length",
+                "the upload was created for {} bytes, but the file has a different length",
                 allowed.length
             )));
         }
@@ -166,7 +166,7 @@ impl<P: ObjectPlatform> Files<P> {
         }
         .map_err(from_sql_error)?;
         match stored {
-            Some(_) => Err(Status::already_exists("the file is stored already")),
+            Some(_) => Err(Status::already_exists("the file is already stored")),
             None => Ok(Encoded::of(&Length {
                 bytes: allowed.length,
             })),
@@ -193,7 +193,7 @@ impl<P: ObjectPlatform> Files<P> {
         match self.index().add(digest, names) {
             Ok(()) => Ok(Encoded::of(&())),
             Err(AddError::PieceIsGone) => Err(Status::aborted(
-                "the upload took more than an hour, or the deployment was restored meanwhile",
+                "the upload took more than an hour, or the deployment was restored during it",
             )),
             Err(AddError::Storage(error)) => Err(from_sql_error(error)),
         }
@@ -293,11 +293,11 @@ pub(crate) fn describe(sql: &impl Sql, configuration: &Configuration) -> Result<
         advice.push(format!("cannot delete old files: {}", progress.failure));
     }
     if filled_tenths(sql, configuration)? >= 5 {
-        advice.push("has used half or more of its room; see CONCLAVE_FILES_CAPACITY_MIB".to_owned());
+        advice.push("has used at least half of its capacity; see CONCLAVE_FILES_CAPACITY_MIB".to_owned());
     }
     Ok(json!({ "bytes": progress.bytes, "advice": advice }))
 }
 
 fn no_such_file() -> Status {
-    Status::not_found("there is no such file; it may have expired")
+    Status::not_found("file not found; it may have expired")
 }

@@ -119,7 +119,7 @@ impl<P: ObjectPlatform> Host<P> {
         }
         if page.number > written {
             return Err(Status::data_loss(
-                "pages are missing; run `abort-reshard`, and begin again",
+                "pages are missing; run `abort-reshard` and start again",
             ));
         }
         let sql = self.platform.sql();
@@ -168,7 +168,8 @@ impl<P: ObjectPlatform> Host<P> {
         match self.page_source()? == self.job()?.source {
             true => Ok(()),
             false => Err(Status::aborted(
-                "the deployment was upgraded or restored during the reshard, or a shard failed to start; run `abort-reshard`, and begin again",
+                "the deployment was upgraded or restored during the reshard, or a shard failed to start; \
+                 run `abort-reshard` and start again",
             )),
         }
     }

@@ -106,7 +106,7 @@ impl<P: ObjectPlatform> Gate<P> {
             let waiting_bytes = self.state.waiting_bytes.get() + CALL_BYTES + bytes;
             if waiting_bytes > WAITING_BYTES_MAX {
                 return Err(Status::unavailable(
-                    "too many calls wait for a backup to start; nothing was stored",
+                    "too many calls are waiting for a backup to start; nothing was stored",
                 ));
             }
             self.state.waiting_bytes.set(waiting_bytes);

@@ -69,7 +69,7 @@ pub type OpenRegistry<P> = fn(&P) -> Result<RegistryProgram, Status>;
 /// rejects every publish with the same error.
 #[must_use]
 pub fn data_lost() -> Status {
-    Status::unavailable("the deployment has no data, and waits for a restore")
+    Status::unavailable("the deployment has no data and is waiting for a restore")
 }
 
 enum Program<P: ObjectPlatform> {

@@ -22,7 +22,7 @@ impl Pieces {
     /// [`REQUEST_BYTES_MAX`].
     pub(super) fn put(&mut self, offset: usize, piece: &[u8]) -> Result<(), Status> {
         if offset.saturating_add(piece.len()) > REQUEST_BYTES_MAX {
-            return Err(invalid("offset", &"no page is that long"));
+            return Err(invalid("offset", &"exceeds the maximum page size"));
         }
         if offset > self.bytes.len() {
             return Err(lost());

@@ -70,7 +70,8 @@ impl<P: ObjectPlatform> Host<P> {
             }
             (Step::Revoke, Some(_)) => {
                 return Err(Status::failed_precondition(format!(
-                    "it is too late to give up, because the deployment has {} shards already; it finishes the reshard by itself",
+                    "it is too late to abort, because the deployment already has {} shards; it will finish \
+                     the reshard on its own",
                     plan.to
                 )));
             }

@@ -93,7 +93,7 @@ impl<P: ObjectPlatform> Host<P> {
         if page.backup != job.source || page.object != self.name.to_string() {
             return Err(invalid(
                 "page",
-                &format!("it belongs to {} of the backup {}", page.object, page.backup),
+                &format!("it belongs to {} in backup {}", page.object, page.backup),
             ));
         }
         if page.number < job.pages {
@@ -102,7 +102,10 @@ impl<P: ObjectPlatform> Host<P> {
         if page.number > job.pages || job.phase != Phase::Restoring {
             return Err(invalid(
                 "page",
-                &format!("number {} arrived after {} pages", page.number, job.pages),
+                &format!(
+                    "received page {} unexpectedly, after {} pages",
+                    page.number, job.pages
+                ),
             ));
         }
         let segment = self.put_segment(&page).await?;

@@ -284,8 +284,9 @@ fn copied_bytes(stages: &[Option<Stage>]) -> u64 {
 
 fn cannot_catch_up(changes: u64) -> Status {
     Status::failed_precondition(format!(
-        "clients write too fast for the copy to catch up, and {changes} changed rows are left; run the command again at a \
-         quieter time, or with `--accept-pause` to pause publishes while those rows are copied"
+        "clients are writing too fast for the copy to catch up ({changes} changed rows remain); run the \
+         command again at a quieter time, or with `--accept-pause` to pause publishes while those rows are \
+         copied"
     ))
 }
 

@@ -58,7 +58,8 @@ impl Plan {
     pub(crate) fn new(id: String, from: u32, to: u32) -> Result<Self, Status> {
         if to <= from || !to.is_multiple_of(from) || to > RESHARD_COUNT_MAX {
             return Err(Status::failed_precondition(format!(
-                "this deployment has {from} shard(s), and can only go to a multiple of that, up to {RESHARD_COUNT_MAX}"
+                "this deployment has {from} shard(s); the new count must be a larger multiple of that, up \
+                 to {RESHARD_COUNT_MAX}"
             )));
         }
         Ok(Self { id, from, to })
@@ -219,7 +220,7 @@ pub(crate) fn encode(fields: &impl Serialize, data: Bytes) -> Body {
 /// Decodes a body built by [`encode`] into the request or response and its binary data.
 pub(crate) fn decode<T: DeserializeOwned>(Body { fields, data }: Body) -> Result<(T, Bytes), Status> {
     let fields =
-        serde_json::from_value(fields).map_err(|_| answer::versions_differ("a reshard's step is unknown"))?;
+        serde_json::from_value(fields).map_err(|_| answer::versions_differ("unknown reshard step"))?;
     Ok((fields, data))
 }
 
@@ -229,13 +230,14 @@ pub(crate) fn unfinished(plan: &Plan, stage: &Stage) -> Status {
     let to = plan.to;
     Status::failed_precondition(match stage {
         Stage::Revoked => {
-            format!("giving up a reshard to {to} shards has not finished; the deployment keeps trying")
+            format!("a reshard to {to} shards is still being aborted; the deployment will keep retrying")
         }
         _ if stage.is_switched() => {
-            format!("a reshard to {to} shards has not finished; the deployment finishes it by itself")
+            format!("a reshard to {to} shards has not finished; the deployment will finish it on its own")
         }
         _ => format!(
-            "a reshard to {to} shards has not finished; if it was interrupted, run `reshard {to}` again, or `abort-reshard` to give it up"
+            "a reshard to {to} shards has not finished; if it was interrupted, run `reshard {to}` again, or \
+             `abort-reshard` to abort it"
         ),
     })
 }

@@ -124,9 +124,9 @@ impl Allocator {
         let report = request
             .report
             .as_ref()
-            .ok_or_else(|| Status::internal("an allocation without a report"))?;
+            .ok_or_else(|| Status::internal("the allocation request has no report"))?;
         if request.count > ALLOCATION_COUNT_MAX {
-            return Err(Status::internal("an allocation asks for too many ids"));
+            return Err(Status::internal("the allocation request asks for too many ids"));
         }
         self.check_epoch(report)?;
         let state = self.shard_mut(report.shard)?;
@@ -141,9 +141,11 @@ impl Allocator {
         let repeated = report.incarnation == state.incarnation && report.call == state.call;
         let grant = match (repeated, state.granted) {
             (true, Some(grant)) if grant.count == request.count => grant,
-            (true, _) => return Err(Status::unavailable("the allocation call is over")),
+            (true, _) => return Err(Status::unavailable("the allocation call has already ended")),
             (false, _) if report.incarnation == state.incarnation && report.call < state.call => {
-                return Err(Status::unavailable("a later allocation call is known"));
+                return Err(Status::unavailable(
+                    "the allocation call has been superseded by a later one",
+                ));
             }
             (false, _) => self.grant(sql, report, request.count, request.earliest_ns)?,
         };
@@ -205,7 +207,7 @@ impl Allocator {
         let computed = lowest_open.map_or(self.next - 1, |lowest| lowest - 1);
         debug_assert!(
             computed >= self.boundary,
-            "the boundary falls from {} to {computed}",
+            "the boundary moved backwards from {} to {computed}",
             self.boundary
         );
         self.boundary = self.boundary.max(computed);
@@ -218,7 +220,9 @@ impl Allocator {
     fn check_epoch(&self, report: &ShardReport) -> Result<(), Status> {
         let is_later = |range: &IdRange| range.last >= self.next;
         match report.epoch > self.epoch || report.open.iter().any(is_later) {
-            true => Err(Status::unavailable("this Sequencer has a successor")),
+            true => Err(Status::unavailable(
+                "this Sequencer has been superseded by a newer instance",
+            )),
             false => Ok(()),
         }
     }
@@ -240,7 +244,7 @@ impl Allocator {
         if last > self.mark {
             let mark = last.saturating_add(MARK_STEP).min(SEQUENCE_ID_MAX);
             if last > mark {
-                return Err(Status::internal("the sequence ids are used up"));
+                return Err(Status::internal("the sequence ids are exhausted"));
             }
             self.persist(sql, mark).map_err(status::from_sql_error)?;
         }

@@ -92,7 +92,8 @@ impl<P: ObjectPlatform> Sequencer<P> {
         let record = self.deployment_record.ensure().await?;
         if (&request.identifier, request.shard_count) != (&record.identifier, record.shard_count) {
             return Err(Status::unavailable(format!(
-                "this deployment is {:?} with {} shards, and a shard of {:?} with {} shards asks for ids",
+                "this deployment is {:?} with {} shards, but ids were requested by a shard of {:?} with {} \
+                 shards",
                 record.identifier, record.shard_count, request.identifier, request.shard_count
             )));
         }

@@ -69,7 +69,7 @@ impl Session {
         let reached = page.runs.len();
         if reached == 0 || reached > read.asked.len() {
             return Err(Status::internal(
-                "a shard answered another number of runs than of topics",
+                "a shard returned the wrong number of runs for the requested topics",
             ));
         }
         for (id, _) in read.asked.iter().skip(reached).rev() {
@@ -93,7 +93,7 @@ impl Session {
             .skip_while(|stored| sequence_id_of(stored) <= delivered)
             .collect();
         if !fresh.is_sorted_by(|one, next| sequence_id_of(one) < sequence_id_of(next)) {
-            return Err(Status::internal("a shard answered envelopes out of order"));
+            return Err(Status::internal("a shard returned envelopes out of order"));
         }
         let ids: Vec<u64> = fresh.iter().map(sequence_id_of).collect();
         let taken = self.output.push_history(fresh)?;

@@ -99,7 +99,7 @@ pub(crate) async fn open_static<P: Platform>(
             let router_instance = started?;
             Ok(StreamSession::over_shards(driver, router_instance))
         }
-        Either::Right(_) => Err(Status::unavailable("a shard does not answer")),
+        Either::Right(_) => Err(Status::unavailable("a shard is not responding")),
     }
 }
 
@@ -371,7 +371,7 @@ impl Timers {
         let deadline = self.deadline.as_mut();
         if deadline.is_some_and(|timer| timer.as_mut().poll(context).is_ready()) {
             return Err(Status::deadline_exceeded(
-                "the time the client allows for this stream is over",
+                "the client's deadline for this stream has passed",
             ));
         }
         Ok(())

@@ -186,7 +186,9 @@ impl Session {
                 if self.updates.is_idle() {
                     self.apply(&update)?;
                 } else if !self.updates.push(Waiting::Update(message)) {
-                    return Err(Status::resource_exhausted("too many updates wait to be applied"));
+                    return Err(Status::resource_exhausted(
+                        "too many updates are waiting to be applied",
+                    ));
                 }
                 self.advance()
             }
@@ -211,9 +213,9 @@ impl Session {
     /// Handles a message from the shard at `link_index`. An error ends the stream.
     pub(super) fn receive(&mut self, link_index: usize, message: Vec<u8>, now_ns: u64) -> Result<(), Status> {
         let message = FromShard::decode(Bytes::from(message))
-            .map_err(|_| Status::internal("a message of a shard does not decode"))?
+            .map_err(|_| Status::internal("failed to decode a message from a shard"))?
             .message
-            .ok_or_else(|| answer::versions_differ("a shard's message is of an unknown kind"))?;
+            .ok_or_else(|| answer::versions_differ("a shard sent an unknown kind of message"))?;
         match message {
             Incoming::Registered(registered) => self.take_registered(link_index, registered)?,
             Incoming::Page(page) => self.take_page(link_index, page, now_ns)?,
@@ -279,7 +281,7 @@ impl Session {
             .as_mut()
             .is_some_and(|read| std::mem::replace(&mut read.has_waited, true));
         if is_read_stalled || self.registrar.check_stalled() {
-            return Err(Status::unavailable("a shard does not answer"));
+            return Err(Status::unavailable("a shard is not responding"));
         }
         self.check_unread()
     }
@@ -346,7 +348,7 @@ impl Session {
         let max = self.limits.max_stream_topics;
         if count as u64 > u64::from(max) {
             return Err(Status::invalid_argument(format!(
-                "the update makes {count} topics, and max_stream_topics is {max}"
+                "the update would bring the stream to {count} topics, more than max_stream_topics ({max})"
             )));
         }
         self.charges.update(&adds, count)?;
@@ -359,7 +361,7 @@ fn request_of(frame: Bytes, limits: &Limits) -> Result<Request, Status> {
     decode_frame(frame, limits)
         .map_err(|failure| Status::invalid_argument(failure.to_string()))?
         .request
-        .ok_or_else(|| Status::invalid_argument("the frame holds no request"))
+        .ok_or_else(|| Status::invalid_argument("the frame contains no request"))
 }
 
 fn take_token(limiter: &mut FrameLimiter, kind: &str, now_ns: u64) -> Result<(), Status> {

@@ -48,9 +48,9 @@ pub use driver::{Requests, ShardLinks};
 pub(crate) use driver::{open_bidirectional, open_static};
 
 // Error message suffixes that the metrics match on to classify why a stream ended.
-pub(crate) const NOT_READING: &str = "the client does not read what is delivered";
-pub(crate) const NO_PONG: &str = "the client does not answer a Ping";
-pub(crate) const TOO_MANY_FRAMES: &str = "frames came than the stream may get";
+pub(crate) const NOT_READING: &str = "the client is not reading the stream fast enough";
+pub(crate) const NO_PONG: &str = "the client did not respond to a Ping";
+pub(crate) const TOO_MANY_FRAMES: &str = "frames were sent than the stream's rate limit allows";
 
 /// A stream of encoded response frames that does not come from the shards, such as the health service's
 /// Watch.

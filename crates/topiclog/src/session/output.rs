@@ -119,7 +119,7 @@ impl Output {
     fn push_ready(&mut self, frame: Frame) -> Result<(), Status> {
         if frame.bytes.len() > self.max_response_bytes {
             return Err(Status::resource_exhausted(format!(
-                "a frame of {} bytes is longer than max_response_bytes",
+                "a frame of {} bytes exceeds max_response_bytes",
                 frame.bytes.len()
             )));
         }
@@ -158,7 +158,7 @@ impl Output {
             .count();
         if fitting == 0 && !envelopes.is_empty() {
             return Err(Status::resource_exhausted(
-                "a stored envelope does not fit a frame",
+                "a stored envelope does not fit in a frame",
             ));
         }
         envelopes.truncate(fitting);
@@ -174,7 +174,7 @@ impl Output {
         let length = length_in_frame(&envelope);
         if length + FRAME_OVERHEAD_BYTES > self.frame_bytes_max {
             return Err(Status::resource_exhausted(
-                "a stored envelope does not fit a frame",
+                "a stored envelope does not fit in a frame",
             ));
         }
         if self.bytes + length > self.bytes_max {
@@ -223,7 +223,7 @@ impl Output {
         .encode_to_vec();
         debug_assert!(
             bytes.len() <= self.frame_bytes_max,
-            "a frame is within its budget"
+            "a frame must not exceed its budget"
         );
         Some(Frame { bytes, ping: None })
     }

@@ -143,7 +143,7 @@ impl Registrar {
         };
         if answer.heads.len() != asked.len() {
             return Err(Status::internal(
-                "a shard answered another number of heads than of topics",
+                "a shard returned the wrong number of heads for the requested topics",
             ));
         }
         Ok(Some(Heads {

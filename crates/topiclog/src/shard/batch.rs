@@ -85,7 +85,9 @@ impl<P: ObjectPlatform> Shard<P> {
             outcomes.push(match item {
                 Item::Publish(waiting) => Outcome::Stored(self.insert_publish(waiting, &mut state)?),
                 Item::Decide(deciding) => Outcome::Decided(self.insert_decision(deciding, &mut state)?),
-                Item::Prepare(_) => Outcome::Stored(Err(Status::internal("a prepare is never in a batch"))),
+                Item::Prepare(_) => {
+                    Outcome::Stored(Err(Status::internal("a batch must not contain a prepare")))
+                }
             });
         }
         let Batch { fresh, decisions, .. } = state;

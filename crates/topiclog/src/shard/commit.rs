@@ -103,7 +103,7 @@ impl<P: ObjectPlatform> Shard<P> {
         // stored.
         outcome
             .await
-            .unwrap_or_else(|_| Err(outcome_unknown("the shard stopped while it was stored")))
+            .unwrap_or_else(|_| Err(outcome_unknown("the shard stopped while storing the publish")))
     }
 
     /// Leases the memory that a publish occupies while it is pending. The shard needs its own limit because
@@ -164,17 +164,19 @@ impl<P: ObjectPlatform> Shard<P> {
         let shard = self.deployment_record.routing()?.shard_of(&envelope.topic);
         if shard != self.index {
             return Err(Status::internal(format!(
-                "an envelope of shard {shard} was sent to shard {}",
+                "an envelope for shard {shard} was sent to shard {}",
                 self.index
             )));
         }
         if Retention::try_from(envelope.retention).is_err() {
             // An unknown retention class would be read as `Exempt`, so the envelope would never expire.
-            return Err(Status::unimplemented("an envelope has an unknown retention"));
+            return Err(Status::unimplemented(
+                "an envelope has an unknown retention class",
+            ));
         }
         if envelope.hash.len() != 32 || envelope.body.is_empty() {
             return Err(Status::internal(
-                "an envelope without body or hash was sent to be stored",
+                "an envelope to be stored is missing its body or hash",
             ));
         }
         Ok(())
@@ -304,7 +306,9 @@ impl<P: ObjectPlatform> Shard<P> {
         self.note_bodies(&committed.fresh);
         if let Err(error) = self.platform.sync().await {
             self.commit.break_off();
-            return Err(outcome_unknown(&format!("what was stored may be lost: {error}")));
+            return Err(outcome_unknown(&format!(
+                "the stored data may have been lost: {error}"
+            )));
         }
         Ok(committed)
     }
@@ -323,11 +327,11 @@ impl Drop for Running<'_> {
 pub(super) fn parse_callers(texts: &[String]) -> Result<Vec<CallerId>, Status> {
     let callers: Result<_, _> = texts.iter().map(|text| text.parse::<CallerId>()).collect();
     callers
-        .map_err(|error| Status::unimplemented(format!("a publish names an unknown kind of caller: {error}")))
+        .map_err(|error| Status::unimplemented(format!("a publish has an unknown kind of caller: {error}")))
 }
 
 pub(super) fn outcome_unknown(reason: &str) -> Status {
     Status::unavailable(format!(
-        "the outcome is unknown, publish the same bytes again: {reason}"
+        "the outcome is unknown, so retry the publish with the same bytes: {reason}"
     ))
 }

@@ -74,7 +74,11 @@ pub(super) fn check(
         };
         let owner = owner.unwrap_or_else(|| claim.owner.clone());
         if owner != claim.owner {
-            let status = invalid(claim.index, Reason::HandleTaken, "another inbox holds the handle");
+            let status = invalid(
+                claim.index,
+                Reason::HandleTaken,
+                "another inbox has claimed the handle",
+            );
             refusals.entry(claim.index).or_insert(status);
         }
         owners.insert(&claim.key, owner);
@@ -111,7 +115,8 @@ fn check_topic(sql: &impl Sql, condition: &Precondition) -> Result<Option<Status
             .unwrap_or(0);
         if head != expected {
             return Ok(Some(Status::aborted(format!(
-                "envelope {}: its topic has grown to {head} since it was read up to {expected}; nothing was stored",
+                "envelope {}: its topic has advanced to sequence id {head} since it was read at {expected}; \
+                 nothing was stored",
                 condition.index
             ))));
         }
@@ -122,7 +127,7 @@ fn check_topic(sql: &impl Sql, condition: &Precondition) -> Result<Option<Status
             let status = invalid(
                 condition.index,
                 Reason::InvalidIdentityUpdate,
-                "its topic holds max_identity_entries already",
+                "its topic has reached max_identity_entries",
             );
             return Ok(Some(status));
         }

@@ -143,7 +143,7 @@ impl Answers {
             Some(Answer::Busy(_)) => self.is_busy = true,
             None => {
                 return Err(answer::versions_differ(
-                    "the outcome of a prepare is of an unknown kind",
+                    "a prepare returned an unknown kind of outcome",
                 ));
             }
         }
@@ -188,7 +188,7 @@ impl<P: ObjectPlatform> Shard<P> {
         });
         outcome
             .await
-            .unwrap_or_else(|_| Err(outcome_unknown("the shard stopped while it was stored")))
+            .unwrap_or_else(|_| Err(outcome_unknown("the shard stopped while storing the publish")))
     }
 
     /// Handles the "outcome" call, in which a participant asks how a transaction ended.
@@ -205,7 +205,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let used_bytes = coordinator.bytes.get();
         if count >= COORDINATED_MAX || (used_bytes > 0 && used_bytes + bytes > COORDINATED_BYTES_MAX) {
             return Err(Status::unavailable(
-                "this shard coordinates too many publishes; nothing was stored",
+                "this shard is coordinating too many publishes; nothing was stored",
             ));
         }
         coordinator.bytes.set(used_bytes + bytes);
@@ -260,7 +260,9 @@ impl<P: ObjectPlatform> Shard<P> {
             None => {
                 let again = self.begin()?;
                 let prepared = self.attempt(again, parts, &local, true).await?.ok_or_else(|| {
-                    Status::unavailable("a participant is busy though it was to wait; nothing was stored")
+                    Status::unavailable(
+                        "a participating shard reported busy instead of waiting; nothing was stored",
+                    )
                 })?;
                 (again, prepared)
             }
@@ -338,7 +340,9 @@ impl<P: ObjectPlatform> Shard<P> {
             let content = parts.contents.get(shard).cloned().unwrap_or_default();
             if answer.found.len() != content.envelopes.len() {
                 self.abort_all(transaction, parts).await;
-                return Err(Status::internal("a participant answered for other envelopes"));
+                return Err(Status::internal(
+                    "a participating shard returned results for the wrong number of envelopes",
+                ));
             }
             let fresh = content.envelopes.into_iter().zip(&answer.found);
             let fresh: Vec<_> = fresh
@@ -386,7 +390,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 return Err(refused);
             }
             Ok(Err(Undecided::Unknown(unknown))) => return Err(unknown),
-            Err(_) => return Err(outcome_unknown("the shard stopped while it was decided")),
+            Err(_) => return Err(outcome_unknown("the shard stopped while committing the publish")),
         };
         self.apply_everywhere(transaction, &decided.decision).await?;
         receipts(parts, prepared, Some(&decided))

@@ -35,7 +35,7 @@ impl<P: ObjectPlatform> Shard<P> {
         if let Some(failure) = failure {
             self.arm();
             return Err(outcome_unknown(&format!(
-                "it is stored, and not visible everywhere yet: {failure}"
+                "the publish is stored, but not yet visible on every shard: {failure}"
             )));
         }
         if self

@@ -41,7 +41,7 @@ impl Access {
         match self != Self::Frozen || WHILE_FROZEN.contains(&method) {
             true => Ok(()),
             false => Err(Status::unavailable(
-                "the deployment is getting more shards, and stores nothing meanwhile; try again",
+                "publishes are paused while the deployment adds shards; try again",
             )),
         }
     }

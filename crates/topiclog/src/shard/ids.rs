@@ -257,7 +257,7 @@ impl<P: ObjectPlatform> Ids<P> {
         }
         if count > 0 {
             if response.first == 0 {
-                return Err(Status::internal("an allocation answer gives no ids"));
+                return Err(Status::internal("the allocation response contains no ids"));
             }
             let last = response.first + u64::from(count) - 1;
             state.allocated = Some(IdRange {

@@ -85,7 +85,7 @@ fn take(joined: &mut Bytes, length: usize) -> Result<Bytes, SqlError> {
 fn torn() -> SqlError {
     SqlError::Shape {
         column: 0,
-        expected: "the rows of a page, joined",
+        expected: "the concatenated rows of a page",
         found: "other bytes",
     }
 }

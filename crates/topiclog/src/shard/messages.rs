@@ -38,7 +38,7 @@ impl<P: ObjectPlatform> Shard<P> {
                 Err(refusal) => Err(refusal),
             },
             None => {
-                self.platform.close(socket, "a message does not decode");
+                self.platform.close(socket, "failed to decode a message");
                 return None;
             }
         };

@@ -263,7 +263,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let record = self.deployment_record.ensure().await?;
         if record.shard_count != 1 {
             return Err(Status::unimplemented(
-                "the Sequencer answers for the status of several shards",
+                "only the Sequencer reports the status of a deployment with several shards",
             ));
         }
         self.ids.with_local(|allocator| status_of(&record, allocator))

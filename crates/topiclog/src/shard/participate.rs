@@ -102,11 +102,9 @@ impl<P: ObjectPlatform> Shard<P> {
             is_coordinator,
             reply,
         }))?;
-        outcome.await.unwrap_or_else(|_| {
-            Err(Status::unavailable(
-                "the publish was given up; nothing was stored",
-            ))
-        })
+        outcome
+            .await
+            .unwrap_or_else(|_| Err(Status::unavailable("the publish was aborted; nothing was stored")))
     }
 
     /// Prepares this shard's part of a cross-shard publish, whose topics must be unlocked. The platform holds
@@ -160,7 +158,7 @@ impl<P: ObjectPlatform> Shard<P> {
             return match kept.len() == fresh.len() {
                 true => Ok(self.prepared_answer(found, true)),
                 false => Err(Status::unavailable(
-                    "an envelope of the publish was deleted meanwhile; nothing was stored",
+                    "one of the envelopes was deleted during the publish; nothing was stored",
                 )),
             };
         }
@@ -238,7 +236,9 @@ impl<P: ObjectPlatform> Shard<P> {
         self.hand_over_soon();
         if let Err(error) = self.platform.sync().await {
             self.commit.break_off();
-            return Err(outcome_unknown(&format!("what was applied may be lost: {error}")));
+            return Err(outcome_unknown(&format!(
+                "the applied changes may have been lost: {error}"
+            )));
         }
         self.subscribers.announce(&self.platform, &fresh);
         self.release(transaction);
@@ -253,7 +253,7 @@ impl<P: ObjectPlatform> Shard<P> {
             return Err(SqlError::Shape {
                 column: 0,
                 expected: "as many prepared envelopes as were decided",
-                found: "another number",
+                found: "a different number",
             });
         }
         let mut fresh = Vec::with_capacity(envelopes.len());
@@ -334,7 +334,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
 pub(super) fn transaction_of(wire: Option<&TransactionId>) -> Result<Transaction, Status> {
     wire.map(Transaction::from_wire)
-        .ok_or_else(|| Status::internal("a call about a transaction names none"))
+        .ok_or_else(|| Status::internal("the call is missing its transaction id"))
 }
 
 pub(super) fn busy_answer() -> PrepareResponse {

@@ -27,7 +27,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let placement = Placement::of(request, &self.deployment_record.routing()?);
         if placement.home() != self.index {
             return Err(Status::internal(
-                "a publish across shards was sent to a shard that does not coordinate it",
+                "a cross-shard publish was sent to a shard that is not its coordinator",
             ));
         }
         let mut contents: BTreeMap<u32, Content> = BTreeMap::new();
@@ -35,7 +35,9 @@ impl<P: ObjectPlatform> Shard<P> {
         let mut keys = HashSet::new();
         for (position, (envelope, shard)) in request.envelopes.iter().zip(placement.envelopes).enumerate() {
             if !keys.insert((&envelope.topic, &envelope.hash)) {
-                return Err(Status::internal("a publish across shards repeats an envelope"));
+                return Err(Status::internal(
+                    "a cross-shard publish contains a duplicate envelope",
+                ));
             }
             contents
                 .entry(shard)
@@ -103,7 +105,7 @@ pub(super) fn receipts(
             receipts,
             new_envelopes,
         })
-        .ok_or_else(|| Status::internal("an envelope of a publish has no receipt"))
+        .ok_or_else(|| Status::internal("a published envelope has no receipt"))
 }
 
 /// Maps each new envelope's position in the request to its offset from the publish's first id. Ids are

@@ -203,7 +203,7 @@ fn to_envelope(row: &Row) -> Result<NewEnvelope, SqlError> {
         retention: retention.ok_or(SqlError::Shape {
             column: 3,
             expected: "a retention class",
-            found: "another number",
+            found: "an unknown value",
         })?,
         body: row.blob(4)?,
         inviter: row.blob(5)?,

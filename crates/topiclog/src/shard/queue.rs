@@ -155,7 +155,7 @@ pub(super) struct QueueFull;
 
 impl From<QueueFull> for Status {
     fn from(_: QueueFull) -> Self {
-        Self::unavailable("too many publishes wait on this shard; nothing was stored")
+        Self::unavailable("too many publishes are waiting on this shard; nothing was stored")
     }
 }
 

@@ -372,8 +372,8 @@ fn chunk_topic(chunk: &[TopicPosition], row: &Row) -> Result<Bytes, SqlError> {
 pub(super) fn unasked() -> SqlError {
     SqlError::Shape {
         column: 0,
-        expected: "the index of a topic that was asked for",
-        found: "another number",
+        expected: "the index of a requested topic",
+        found: "an unknown index",
     }
 }
 

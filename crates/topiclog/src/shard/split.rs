@@ -84,17 +84,17 @@ pub(crate) fn split(
     for rows in &page.rows {
         let known = DESTINATIONS.iter().find(|(table, _)| *table == rows.table);
         let shards = match known.map_or(Destination::Parent, |(_, destination)| *destination) {
-            Destination::Parent => return Err(unexpected("a table that no child gets")),
+            Destination::Parent => return Err(unexpected("a table that is not copied to child shards")),
             Destination::AllChildren => None,
             Destination::ByKey(name) => Some(shards_by_blob(rows, name, &|key| Ok(routing.shard_of(key)))?),
             Destination::ByEvent => Some(shards_by_blob(rows, "event", &|event| {
-                let event = Event::decode(event).map_err(|_| unexpected("other bytes than an event"))?;
+                let event = Event::decode(event).map_err(|_| unexpected("a malformed event"))?;
                 Ok(routing.shard_of(event.topic()))
             })?),
             Destination::ByTopicId => {
                 let ids = column(rows, "topic_id")?.map(|value| match value.kind {
                     Some(Kind::Integer(id)) => Ok(id),
-                    _ => Err(unexpected("a topic's id of another type")),
+                    _ => Err(unexpected("a topic id of the wrong type")),
                 });
                 Some(shards_of_topics(
                     sql,
@@ -148,14 +148,14 @@ fn shards_by_blob(
 ) -> Result<Vec<u32>, SqlError> {
     let shards = column(rows, name)?.map(|value| match &value.kind {
         Some(Kind::Blob(bytes)) => shard_of(bytes),
-        _ => Err(unexpected("a key of another type")),
+        _ => Err(unexpected("a key of the wrong type")),
     });
     shards.collect()
 }
 
 fn column<'a>(rows: &'a Rows, name: &str) -> Result<impl Iterator<Item = &'a SqlValue> + use<'a>, SqlError> {
     let at = rows.columns.iter().position(|column| column == name);
-    let at = at.ok_or_else(|| unexpected("a table without its key"))?;
+    let at = at.ok_or_else(|| unexpected("a table without its key column"))?;
     Ok(rows.values.iter().skip(at).step_by(rows.columns.len()))
 }
 

@@ -1,4 +1,4 @@
--- Better Auth's tables, as its `generate` command writes them.
+-- Better Auth's tables, as written by its `generate` command.
 
 create table "user" ("id" text not null primary key, "name" text not null, "email" text not null unique, "emailVerified" integer not null, "image" text, "createdAt" date not null, "updatedAt" date not null);
 

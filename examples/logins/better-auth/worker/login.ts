@@ -1,4 +1,4 @@
-// The starter's login with Better Auth: a session cookie, and users in a D1 database.
+// Replaces the starter's login with Better Auth, which uses a session cookie and stores users in a D1 database.
 
 import { env } from "cloudflare:workers";
 import { betterAuth } from "better-auth";
@@ -13,14 +13,14 @@ const auth = betterAuth({
   session: { expiresIn: SESSION_SECONDS, updateAge: SESSION_SECONDS / 7 },
 });
 
-/** Says who sent a request. It returns the id, because nobody has verified the address. */
+/** Identifies the user who sent a request. Returns their id, because their email address has not been verified. */
 export async function authenticate({ headers }: Request): Promise<{ user: string } | null> {
-  // Conclave's answer cannot set a cookie, so leave the renewal to the page.
+  // Conclave's responses cannot set cookies, so leave it to the page to renew the session.
   const session = await auth.api.getSession({ headers, query: { disableRefresh: true } });
   return session && { user: session.user.id };
 }
 
-/** Answers the page's requests about the login. Returns null for all others. */
+/** Handles the login routes. Returns `null` for any other request. */
 export async function routeLogin(request: Request): Promise<Response | null> {
   const { pathname } = new URL(request.url);
   if (pathname.startsWith("/api/auth/")) return auth.handler(request);

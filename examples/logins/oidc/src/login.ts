@@ -1,4 +1,4 @@
-// The page's side of an OpenID Connect login: it signs in with a code and PKCE, and renews its token.
+// The browser side of an OpenID Connect login. Signs in with an authorization code and PKCE, and renews the token.
 
 /// <reference types="vite/client" />
 import { UserManager, WebStorageStateStore } from "oidc-client-ts";
@@ -12,17 +12,17 @@ const users = new UserManager({
   automaticSilentRenew: false,
 });
 
-/** Returns the stored token, and renews it shortly before it expires. A refresh token works once, so tabs take turns. */
+/** Returns the access token, renewing it just before expiry. Tabs take turns, as a refresh token works only once. */
 export function accessToken(): Promise<string> {
   return navigator.locks.request("access-token", async () => {
     const stored = await users.getUser();
     const user = stored && (stored.expires_in ?? 0) <= 1 ? await users.signinSilent() : stored;
-    if (user === null) throw new Error("nobody is signed in");
+    if (user === null) throw new Error("no user is signed in");
     return user.access_token;
   });
 }
 
-/** Returns the user's id. If nobody is signed in, it leaves for the issuer's page and never returns. */
+/** Returns the user's id. If no user is signed in, it redirects to the issuer and never resolves. */
 export async function currentUser(): Promise<string> {
   const query = new URLSearchParams(location.search);
   if (query.has("code")) await users.signinCallback();
@@ -30,7 +30,7 @@ export async function currentUser(): Promise<string> {
   history.replaceState(null, "", location.pathname + location.hash);
   const user = await accessToken().then(
     () => users.getUser(),
-    // Expected: there is no login that can be renewed.
+    // Expected: there is no session to renew.
     () => null,
   );
   if (user !== null) return user.profile.sub;

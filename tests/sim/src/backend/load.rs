@@ -1,4 +1,4 @@
-//! Shows what a publish waits for when many shards share one Sequencer (docs/capacity.md). Start at [`Load::run`].
+//! Shows what a publish waits for when many shards share one Sequencer (decision 0004). Start at [`Load::run`].
 //!
 //! The real Worker, shards and Sequencer run in virtual time, without faults. Calls arrive as a Poisson process, whether or
 //! not the earlier ones are answered. Only the network, the disks and the Sequencer take time.
@@ -37,7 +37,7 @@ const PEAK_FACTOR: u64 = 5;
 const SECOND_NS: u64 = 1_000 * MILLI_NS;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
 
-/// The assumptions of a run. The defaults are those of docs/capacity.md.
+/// The assumptions of a run. The defaults are those of decision 0004.
 #[derive(Clone, Debug, clap::Parser)]
 pub struct Load {
     /// The numbers of users. Each gets a run, at the peak of its day.

@@ -112,7 +112,9 @@ fn an_invitation_topic_takes_the_largest_invitation_and_no_more() {
     let refusal = store_as(&world, by_user(1, 1), too_large).expect_err("too large");
     assert_eq!(refusal.code, Code::InvalidArgument);
     assert!(
-        refusal.message.starts_with("envelope 1: an invitation topic"),
+        refusal
+            .message
+            .starts_with("envelope 1: an envelope on an invitation topic"),
         "{refusal}"
     );
     assert_eq!(world.read_all(&group_topic(&group(0))), []);

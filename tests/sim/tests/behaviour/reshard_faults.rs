@@ -195,7 +195,7 @@ fn giving_up_ends_the_pause_although_a_new_shard_does_not_answer() {
     let refusal = world
         .operate("backup-begin", &Value::Null)
         .expect_err("a backup must wait");
-    assert!(refusal.message.contains("giving up"), "{refusal:?}");
+    assert!(refusal.message.contains("being aborted"), "{refusal:?}");
     world.reshard(2);
     assert!(every_log(&world).iter().all(|log| log.len() == 1));
 }

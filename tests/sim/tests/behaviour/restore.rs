@@ -187,7 +187,7 @@ fn a_backup_that_does_not_fit_is_refused_before_anything_stops() {
     }
     let mut unpublished = manifest.clone();
     unpublished["schemaVersions"]["shard"] = 6.into();
-    assert_refused(&unpublished, "reads none before 7");
+    assert_refused(&unpublished, "requires at least 7");
     manifest["identifier"] = "other".into();
     assert_refused(&manifest, "CONCLAVE_IDENTIFIER");
 }

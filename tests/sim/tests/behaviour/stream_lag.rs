@@ -79,7 +79,7 @@ fn of_four_streams_the_one_that_is_read_gets_everything_and_the_stalled_ones_end
         for stream in &mut stalled {
             let failure = stream.frames(&world).1.and_then(Result::err).expect("a failure");
             assert_eq!(failure.code, Code::ResourceExhausted);
-            assert!(failure.message.contains("does not read"), "{failure}");
+            assert!(failure.message.contains("is not reading"), "{failure}");
         }
     }
 }
@@ -137,7 +137,7 @@ fn a_stalled_stream_that_lags_on_a_quiet_topic_reads_nothing_and_ends_within_thr
     world.advance_ms(170_000);
     assert_eq!(world.open_streams(0), 0);
     let failure = stream.frames(&world).1.and_then(Result::err).expect("a failure");
-    assert!(failure.message.contains("does not read"), "{failure}");
+    assert!(failure.message.contains("is not reading"), "{failure}");
 }
 
 // API-254, API-281

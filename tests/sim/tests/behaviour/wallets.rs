@@ -166,7 +166,7 @@ fn an_update_whose_copy_was_stored_while_its_block_grew_old_is_a_duplicate() {
 fn signatures_to_verify_are_counted_before_they_are_decoded() {
     let world = World::new(1);
     // Each entry is one byte that does not decode.
-    for (entries, why) in [(101, "max_scw_signatures"), (100, "does not decode")] {
+    for (entries, why) in [(101, "max_scw_signatures"), (100, "failed to decode")] {
         let request = Bytes::from([0x0a, 1, 0xff].repeat(entries));
         let client = world.client();
         let reply = world.run(async move {

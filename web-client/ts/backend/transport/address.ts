@@ -17,7 +17,7 @@ export function baseAddress(url: string | URL): string {
   const isRelative = typeof url === "string" && RELATIVE.test(url);
   const base = isRelative ? (globalThis.document?.baseURI ?? globalThis.location?.href) : undefined;
   if (isRelative && base === undefined)
-    throw new TypeError("`url` is relative, but there is no page here: begin it with https:// or http://");
+    throw new TypeError("`url` can be relative only in a page: start it with https:// or http://");
   let parsed: URL | undefined;
   try {
     parsed = new URL(String(url), base);
@@ -25,8 +25,8 @@ export function baseAddress(url: string | URL): string {
     // Expected: a TypeError from `URL`. Its message would reveal the URL, so the error below is thrown instead.
   }
   if (parsed?.protocol !== "https:" && parsed?.protocol !== "http:")
-    throw new TypeError("`url` is not an address that begins with https:// or http://, or in a page with /");
+    throw new TypeError("`url` must be a valid URL that starts with https:// or http:// (or with / in a page)");
   if (!isRelative && (parsed.username !== "" || parsed.password !== ""))
-    throw new TypeError("`url` has a user name or a password, which is never sent: use `credential` or `headers`");
+    throw new TypeError("`url` contains a user name or password, which is never sent: use `credential` or `headers`");
   return parsed.origin + parsed.pathname.replace(/\/+$/, "");
 }

@@ -21,14 +21,14 @@ const LOOPBACK = /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/;
 export function cleartextProblem({ protocol, hostname, host }) {
   if (protocol === "https:") return undefined;
   if (protocol !== "http:" || !LOOPBACK.test(hostname))
-    return "must start with https://, or with http:// for this machine, because it gets a secret";
+    return "must start with https:// (or http:// for this machine), because a secret is sent to it";
   // Unlike browsers, Node, Bun and Deno send even loopback requests through a proxy, and have no common option to
   // prevent it.
   const env = proxyEnvironment();
   const variable = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"].find((name) => env[name]);
   const exempt = (env["no_proxy"] ?? env["NO_PROXY"] ?? "").split(/[\s,]+/);
   if (variable === undefined || ["*", hostname, host].some((name) => exempt.includes(name))) return undefined;
-  return `would show a secret to the proxy in ${variable}: add ${hostname} to NO_PROXY and no_proxy`;
+  return `would expose a secret to the proxy in ${variable}: add ${hostname} to NO_PROXY and no_proxy`;
 }
 
 /**

@@ -34,13 +34,13 @@ export function identityHeaders({ token, proof }: CallerIdentity): Record<string
  * from `fetch` would quote the token, which could then end up in a log.
  */
 export function checkToken(token: unknown): string {
-  if (typeof token !== "string") throw new TypeError(`it is ${token === null ? null : typeof token}, not a string`);
+  if (typeof token !== "string") throw new TypeError(`expected a string, got ${token === null ? null : typeof token}`);
   try {
     new Headers(identityHeaders({ token }));
     return token;
   } catch {
     // Expected: a TypeError from `Headers`.
-    throw new TypeError("it is not a token: it has a line break or another character that no header can have");
+    throw new TypeError("the token contains a line break or another character that is invalid in a header");
   }
 }
 
@@ -91,7 +91,7 @@ export class CredentialSource {
         token = await asked;
       } catch (cause) {
         forget();
-        const message = `the credential can not be obtained: ${describeError(cause)}`;
+        const message = `failed to obtain the credential: ${describeError(cause)}`;
         throw new CallFailure({ ...localEnd("unauthenticated", message, cause), awaitsCredential: true });
       }
       if (this.#isLogin) {

@@ -165,10 +165,10 @@ export class FrameReader {
 function judge(flag: number, length: number): End | undefined {
   if (flag === MESSAGE || flag === TRAILERS) {
     const most = flag === MESSAGE ? MESSAGE_BYTES_MAX : TRAILERS_BYTES_MAX;
-    return length <= most ? undefined : localEnd("internal", `the response has a frame of ${length} bytes`);
+    return length <= most ? undefined : localEnd("internal", `response frame too large (${length} bytes)`);
   }
   const isCompressed = flag === 1 || flag === (TRAILERS | 1);
-  return localEnd("internal", isCompressed ? "the response is compressed" : `the response has a frame of flag ${flag}`);
+  return localEnd("internal", isCompressed ? "the response is compressed" : `unknown response frame flag ${flag}`);
 }
 
 /** Parses the `name:value` lines in the payload of a head frame or a trailer frame. */

@@ -58,9 +58,7 @@ export function parseHttpOptions({ credentials = "same-origin", headers, fetch }
 function parseHeaders(headers: HeadersInit): HttpSettings["headers"] {
   // `Headers` would silently treat a function or a promise as an empty set of headers.
   if (typeof headers !== "object" || isPromise(headers)) {
-    throw new TypeError(
-      "`headers` must be an object of names and values; set headers that change in a `fetch` of your own",
-    );
+    throw new TypeError("`headers` must be an object of names and values; for dynamic headers, pass a custom `fetch`");
   }
   try {
     const entries = [...new Headers(headers)];

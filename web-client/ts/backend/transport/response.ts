@@ -54,7 +54,7 @@ export async function request(
   if (expectedRouterInstance !== undefined) fields[EXPECTED_ROUTER_INSTANCE] = expectedRouterInstance;
   const lost = (cause: unknown): End => {
     const reason = describeError(cause, [options.token, options.proof, ...http.secrets]);
-    return localEnd("unavailable", `the deployment can not be reached: ${reason}`, cause);
+    return localEnd("unavailable", `the deployment cannot be reached: ${reason}`, cause);
   };
   try {
     const answer = socket && (await abortable(socket.call(path, fields, body), signal));

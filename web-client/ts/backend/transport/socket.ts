@@ -126,7 +126,7 @@ export function carryBySocket(
     // The page's security policy or the mixed-content rules may forbid the WebSocket.
     queueMicrotask(() => {
       onVerdict(false);
-      sink({ end: localEnd("unavailable", "there can be no WebSocket here", cause) });
+      sink({ end: localEnd("unavailable", "failed to create a WebSocket", cause) });
     });
     return { pull: () => undefined, send: () => undefined, close: () => undefined };
   }
@@ -195,7 +195,7 @@ export function carryBySocket(
     const serverCode = phase === "working" ? CODES[code - CLOSE_CODE_BASE] : undefined;
     if (phase === "connecting" || phase === "open") onVerdict(false);
     if (serverCode === undefined) end(localEnd("unavailable", `the connection was lost (close code ${code})`));
-    else end({ ...localEnd(serverCode, "the stream was closed without words"), isFromServer: true });
+    else end({ ...localEnd(serverCode, "the stream was closed without an error message"), isFromServer: true });
   });
   return {
     calls,
@@ -213,7 +213,7 @@ function singleFrame(bytes: Uint8Array): ResponseItem {
   const frames = new FrameReader();
   const [arrival, another] = frames.push(bytes);
   const isOne = arrival !== undefined && another === undefined && frames.isAtBoundary;
-  return isOne ? arrival : { end: localEnd("internal", "a WebSocket message is not one frame") };
+  return isOne ? arrival : { end: localEnd("internal", "expected exactly one frame per WebSocket message") };
 }
 
 /**
@@ -222,7 +222,7 @@ function singleFrame(bytes: Uint8Array): ResponseItem {
  */
 function problemAtStart(arrival: ResponseItem, expectsGreeting: boolean): End | undefined {
   if ("message" in arrival)
-    return expectsGreeting ? localEnd("internal", "the server did not choose the WebSocket's subprotocol") : undefined;
+    return expectsGreeting ? localEnd("internal", "the server did not select the WebSocket subprotocol") : undefined;
   const { end } = arrival;
   if (!end.isFromServer) return end;
   return UNDERSTOOD.includes(end.code) ? undefined : localEnd("unavailable", `the WebSocket failed (${describe(end)})`);

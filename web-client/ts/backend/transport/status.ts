@@ -69,7 +69,7 @@ export function unexpectedEnd(thrown: unknown): End {
 /** Formats a status like {@link describe}, adding advice if the deployment rejected the credential. */
 export function explain(end: End): string {
   if (!end.isFromServer || end.code !== "unauthenticated") return describe(end);
-  return `${describe(end).replace(/\.$/, "")}. The deployment wants a valid credential: pass a new one if yours has expired`;
+  return `${describe(end).replace(/\.$/, "")}. The deployment requires a valid credential: pass a new one if yours has expired`;
 }
 
 /** The error thrown when a call fails. */
@@ -113,7 +113,7 @@ export function endOfHead({ status, headers }: Pick<Response, "status" | "header
 function adviceForHttpStatus(status: number): string {
   if (status === 413) return "a proxy limits the size of requests";
   if (status >= 502 && status <= 504) return "the deployment is down, or a proxy cannot reach it";
-  if (status < 400 || [401, 403, 407].includes(status)) return "check the address, and any proxy that wants a login";
+  if (status < 400 || [401, 403, 407].includes(status)) return "check the address, and any proxy that requires a login";
   return "check the address, and any proxy in front of the deployment";
 }
 

@@ -23,7 +23,7 @@ const WAITING_BYTES_MAX = 32 * 1024 * 1024;
  * The status of a stream that was closed deliberately so that its reader opens a new one immediately. It is not a
  * failure.
  */
-export const REOPEN = localEnd("unavailable", "the stream was closed to be opened again");
+export const REOPEN = localEnd("unavailable", "the stream was closed in order to reconnect");
 
 /** A stream's transport: a WebSocket or a response body. */
 export interface Carrier {
@@ -183,7 +183,7 @@ export class Stream {
     if (this.#reader === undefined) {
       this.#waitingBytes += arrival.message.length;
       this.#arrived.push(arrival);
-      if (this.#waitingBytes > WAITING_BYTES_MAX) this.#fail("more has arrived than was read");
+      if (this.#waitingBytes > WAITING_BYTES_MAX) this.#fail("too much unread data is buffered");
     } else this.#resolveReader(arrival);
   }
 
@@ -211,6 +211,6 @@ export class Stream {
   #restartSilenceTimer(): void {
     this.#cancelSilenceTimer?.();
     const silenceMs = this.#phase.kind === "probing" ? PROBE_ANSWER_MS : this.#silenceMs;
-    this.#cancelSilenceTimer = startTimer(() => this.#fail("the stream gave no sign of life"), silenceMs);
+    this.#cancelSilenceTimer = startTimer(() => this.#fail("the stream stopped responding"), silenceMs);
   }
 }

@@ -62,7 +62,7 @@ export class StreamOpener {
   }
 
   avoidSockets(log: Log): void {
-    log.info("WebSockets are blocked, so HTTP is used");
+    log.info("WebSockets are blocked, falling back to HTTP");
     this.#parts.health.block(Date.now());
   }
 

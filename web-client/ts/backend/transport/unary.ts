@@ -36,7 +36,7 @@ export async function sendUnary(
     return await answerOf(await request(path, body, { ...options, signal: abort.signal }));
   } catch (thrown) {
     signal?.throwIfAborted();
-    if (isLate) throw new CallFailure(localEnd("deadline-exceeded", `no answer within ${timeoutMs} ms`));
+    if (isLate) throw new CallFailure(localEnd("deadline-exceeded", `no response within ${timeoutMs} ms`));
     throw thrown;
   } finally {
     cancelDeadline();
@@ -56,5 +56,5 @@ async function answerOf({ routerInstance, arrivals }: ResponseStream): Promise<A
     if (arrival.end.code !== "ok") throw new CallFailure(arrival.end, routerInstance);
   }
   if (messages === 1) return { message, routerInstance };
-  throw new CallFailure(localEnd("internal", `a unary response of ${messages} messages`), routerInstance);
+  throw new CallFailure(localEnd("internal", `expected one response message, got ${messages}`), routerInstance);
 }

@@ -53,7 +53,7 @@ export function sized<Schema extends DescMessage>(schema: Schema, fields: Messag
 
 function checkedFields(schema: DescMessage, fields: unknown, copiesBytes = false): object {
   // A promise or a `Map` has none of the schema's fields, so it would silently be encoded as an empty message.
-  if (tagOf(fields) !== "Object") throw new TypeError(`${tagOf(fields)} is not an object with fields`);
+  if (tagOf(fields) !== "Object") throw new TypeError(`expected a plain object, got ${tagOf(fields)}`);
   const checked: Record<string, unknown> = {};
   for (const field of schema.fields) {
     const { localName } = field.oneof ?? field;
@@ -74,20 +74,19 @@ function checkedValue({ message, scalar }: DescField, value: unknown, copiesByte
   if (message !== undefined) return checkedFields(message, value, copiesBytes);
   switch (scalar) {
     case ScalarType.BOOL:
-      if (typeof value !== "boolean") throw new TypeError("a flag must be true or false");
+      if (typeof value !== "boolean") throw new TypeError("expected a boolean");
       return value;
     case ScalarType.STRING:
-      if (typeof value !== "string") throw new TypeError("a text is a string");
-      if (!isWellFormed(value)) throw new TypeError("a text must be well-formed Unicode");
+      if (typeof value !== "string") throw new TypeError("expected a string");
+      if (!isWellFormed(value)) throw new TypeError("a string must be well-formed Unicode");
       return value;
     case ScalarType.BYTES:
-      if (!isBytes(value)) throw new TypeError("bytes are a Uint8Array");
+      if (!isBytes(value)) throw new TypeError("expected a Uint8Array");
       // Always copy an empty array, because the library omits it from the encoding only if it belongs to this realm.
       return copiesBytes || value.length === 0 ? new Uint8Array(value) : value;
     default:
       // The library checks the range.
-      if (typeof value !== "number" && typeof value !== "bigint")
-        throw new TypeError("a number is a number or a bigint");
+      if (typeof value !== "number" && typeof value !== "bigint") throw new TypeError("expected a number or a bigint");
       return value;
   }
 }
@@ -128,7 +127,7 @@ function checkForm(schema: DescMessage, reader: BinaryReader, end: number): void
       if (field?.message !== undefined) checkForm(field.message, reader, fieldEnd);
       reader.pos = fieldEnd;
     }
-    if (reader.pos > end) throw new Error(`field ${number} is cut short`);
+    if (reader.pos > end) throw new Error(`field ${number} is truncated`);
   }
 }
 
@@ -162,7 +161,7 @@ export function fieldsOf<T extends object>(message: T): Fields<T> {
  * @throws {@link WireError} if the value is negative, or too large to represent exactly.
  */
 export function safeNumber(value: bigint): number {
-  if (value < 0n || value > Number.MAX_SAFE_INTEGER) throw new WireError("a number is not from 0 to 2^53 - 1");
+  if (value < 0n || value > Number.MAX_SAFE_INTEGER) throw new WireError("a number is outside the range 0 to 2^53 - 1");
   return Number(value);
 }
 
@@ -175,7 +174,7 @@ export function textOf(bytes: Uint8Array): string {
   try {
     return UTF8.decode(bytes);
   } catch (cause) {
-    throw new WireError("a text is not UTF-8", { cause });
+    throw new WireError("a string is not valid UTF-8", { cause });
   }
 }
 
@@ -200,6 +199,6 @@ export function numberOf<E extends Enum>(values: E, given: Spelled<keyof E> | nu
   const value = given ?? 0;
   const number =
     typeof value === "number" ? value : Object.entries(values).find(([name]) => spelled(name) === value)?.[1];
-  if (number === undefined || number < 0) throw new TypeError(`there is no "${String(value)}"`);
+  if (number === undefined || number < 0) throw new TypeError(`unknown enum value "${String(value)}"`);
   return number as E[keyof E];
 }

@@ -37,11 +37,11 @@ export function parseErasure(body: ArrayBuffer): Erasure {
   for (const { path, problem } of jsonDifferences(text)) throw invalidOptions(`\`${path.join(".")}\` ${problem}`);
   const { user, devices = [], ...others } = value;
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw invalidOptions(`there is no field \`${unknown}\`; the fields are: user, devices`);
+  if (unknown !== undefined) throw invalidOptions(`unknown field \`${unknown}\`; the fields are: user, devices`);
   const userId = userIdOf(user);
-  if (userId === undefined) throw new ConclaveError("invalid-address", "`user` is `user:ID`");
+  if (userId === undefined) throw new ConclaveError("invalid-address", "`user` must be `user:ID`");
   if (!Array.isArray(devices) || !devices.every(isDevice))
-    throw new ConclaveError("invalid-address", "`devices` is a list of addresses such as `agent:u-…`");
+    throw new ConclaveError("invalid-address", "`devices` must be an array of addresses such as `agent:u-…`");
   if (devices.length > DEVICES_MAX) throw invalidOptions(`one call takes at most ${DEVICES_MAX} \`devices\``);
   return { user: `user:${userId}`, devices };
 }
@@ -54,6 +54,6 @@ function parseJson(body: ArrayBuffer): { text: string; value: unknown } {
     return { text, value: JSON.parse(text) };
   } catch {
     // Expected: the decoder's TypeError, or a SyntaxError whose message would quote the body.
-    throw invalidOptions("the body is not JSON in UTF-8");
+    throw invalidOptions("the body is not valid UTF-8 JSON");
   }
 }

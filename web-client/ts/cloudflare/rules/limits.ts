@@ -18,13 +18,13 @@ const reached = (message: string) => new ConclaveError("resource-exhausted", mes
 
 function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
   if (event.kind === "limit" && (event.retryAt ?? 0) - now >= WAIT_MS_MIN)
-    return reached(`the agent waits, because the deployment refuses it at the limit ${event.category}`);
+    return reached(`the agent is waiting because the deployment is throttling it (limit ${event.category})`);
   if (event.kind === "quota" && event.usedUpBy !== null)
-    return reached(`${event.address} is not read, because ${event.usedUpBy} has used up its quota: call \`accept\``);
+    return reached(`stopped reading ${event.address} because ${event.usedUpBy} has used up its quota: call \`accept\``);
   if (event.kind === "member-full" && event.isFull)
-    return reached(`${event.member} does not read ${event.address}, because a storage quota is used up`);
+    return reached(`${event.member} has stopped reading ${event.address} because a storage quota is used up`);
   if (event.kind === "invitation" && event.isWaiting)
-    return reached(`the invitation of ${event.from} waits: call \`accept\`, or raise the strangers' quota`);
+    return reached(`an invitation from ${event.from} is pending: call \`accept\`, or raise the quota for strangers`);
   if (event.kind === "storage" && event.pressure === "full")
     return new ConclaveError("quota-exceeded", "the store is full");
   return undefined;

@@ -13,7 +13,8 @@ const second = opened(first, "shop-2", ["shop"]);
 test("a changed name needs the present one in `formerly`, and a former name never opens again", () => {
   for (const formerly of [[], ["shpo"]])
     assert.throws(() => storeFor(first, "shop-2", formerly), /formerly: \["shop"\]/);
-  for (const formerly of [[], ["shop-2"]]) assert.throws(() => storeFor(second, "shop", formerly), /never opens again/);
+  for (const formerly of [[], ["shop-2"]])
+    assert.throws(() => storeFor(second, "shop", formerly), /can never be reopened/);
   assert.throws(() => parseFormerly("shop", ["shop"]), { code: "invalid-options" });
   for (const given of ["shop", ["agent:shop"], [7]])
     assert.throws(() => parseFormerly("shop-2", given), { code: "invalid-options" });

@@ -40,9 +40,9 @@ export const NO_LINEAGE: Lineage = { former: [], formerStores: [] };
  */
 export function parseFormerly(name: string, given: unknown = []): readonly string[] {
   if (!Array.isArray(given) || !given.every((one) => typeof one === "string" && /^[a-z0-9-]+$/.test(one)))
-    throw invalidOptions('`formerly` is a list of agents\' names, such as `["shop"]`');
+    throw invalidOptions('`formerly` must be an array of agent names, such as `["shop"]`');
   if (given.includes(name))
-    throw invalidOptions(`\`formerly\` has the present name ${name}: a successor needs a new one`);
+    throw invalidOptions(`\`formerly\` includes the current name ${name}: a successor needs a new one`);
   return given as string[];
 }
 
@@ -55,11 +55,11 @@ export function storeFor({ current, former }: Lineage, name: string, formerly: r
   const refusal = (message: string) => new ConclaveError("wrong-store", message);
   if (current?.name === name) return current;
   if (former.includes(name))
-    throw refusal(`${name} has a successor, and never opens again: deploy with the name ${current?.name}`);
+    throw refusal(`${name} has a successor and can never be reopened: deploy with the name ${current?.name}`);
   if (current !== undefined && !formerly.includes(current.name))
     throw refusal(
-      `this object's agent is ${current.name}, not ${name}. If that is a mistake, put the name back. To start a successor, which ` +
-        `cannot be undone and loses its unfinished work, add \`formerly: ["${current.name}"]\` to its options`,
+      `this object's agent is ${current.name}, not ${name}. If that is a mistake, change the name back. To start a successor, which ` +
+        `cannot be undone and discards unfinished work, add \`formerly: ["${current.name}"]\` to its options`,
     );
   // An object's first agent has no prefix.
   return { name, prefix: formerly.length === 0 ? "" : `${name}/` };

@@ -34,7 +34,10 @@ export function addressesOf(written: Address, own: AgentAddress): ConversationAd
 export function checkSize(members: number): void {
   if (members < 2) throw new ConclaveError("invalid-address", "a conversation needs a member besides yourself");
   if (members > MEMBERS_MAX)
-    throw new ConclaveError("invalid-address", `a conversation has at most ${MEMBERS_MAX} members, and not ${members}`);
+    throw new ConclaveError(
+      "invalid-address",
+      `a conversation can have at most ${MEMBERS_MAX} members, got ${members}`,
+    );
 }
 
 /** Returns whether a value is `agent:` followed by a valid agent name. */
@@ -43,7 +46,7 @@ export const isAgentAddress = (value: unknown): value is AgentAddress =>
 
 /** Formats an invalid argument for an error message, truncating long strings. */
 export const quoted = (value: unknown): string =>
-  typeof value === "string" ? JSON.stringify(value.slice(0, 64)) : `a value of the type ${typeof value}`;
+  typeof value === "string" ? JSON.stringify(value.slice(0, 64)) : `a value of type ${typeof value}`;
 
 /**
  * Validates a conversation address, and returns it unchanged.
@@ -52,14 +55,14 @@ export const quoted = (value: unknown): string =>
  */
 export function parseAddress(value: unknown, own: AgentAddress): Address {
   if (!isAgentAddress(value) && !(typeof value === "string" && isGroup(value))) {
-    const advice = "Use `agent:NAME` or `group:NAME,NAME`. For users, `addressWith` finds the address";
-    throw new ConclaveError("invalid-address", `${quoted(value)} is not the address of a conversation. ${advice}`);
+    const advice = "Use `agent:NAME` or `group:NAME,NAME`, or call `addressWith` for users";
+    throw new ConclaveError("invalid-address", `${quoted(value)} is not a conversation address. ${advice}`);
   }
   checkSize(membersOf(value, own).length);
   const seen = new Set<string>();
   for (const name of namesIn(value)) {
-    if (!isAgentName(name)) throw new ConclaveError("invalid-address", `${quoted(name)} is not an agent's name`);
-    if (seen.has(name)) throw new ConclaveError("invalid-address", `the group names ${name} twice`);
+    if (!isAgentName(name)) throw new ConclaveError("invalid-address", `${quoted(name)} is not a valid agent name`);
+    if (seen.has(name)) throw new ConclaveError("invalid-address", `the group lists ${name} twice`);
     seen.add(name);
   }
   return value;

@@ -23,15 +23,15 @@ test("every way to write a conversation gives the same two addresses", () => {
 
 test("an invalid address is refused with its fault", () => {
   for (const [address, message] of [
-    ["user:ann", /"user:ann" is not the address of a conversation.*addressWith/],
-    ["room:eyJ9", /"room:eyJ9" is not the address/],
+    ["user:ann", /"user:ann" is not a conversation address.*addressWith/],
+    ["room:eyJ9", /"room:eyJ9" is not a conversation address/],
     [{ with: ["user:ann"] }, /type object/],
-    ["agent:ann,ben", /is not the address/],
+    ["agent:ann,ben", /is not a conversation address/],
     [OWN, /besides yourself/],
     ["group:own", /besides yourself/],
-    [groupOf(32), /at most 32 members, and not 33/],
-    ["group:bob,", /"" is not an agent's name/],
-    ["group:bob,zoe,bob", /names bob twice/],
+    [groupOf(32), /at most 32 members, got 33/],
+    ["group:bob,", /"" is not a valid agent name/],
+    ["group:bob,zoe,bob", /lists bob twice/],
   ])
     assert.throws(() => parseAddress(address, OWN), { code: "invalid-address", message });
 });

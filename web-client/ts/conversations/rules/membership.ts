@@ -48,7 +48,7 @@ export function checkMembership(written: Address, members: readonly MemberFacts[
   // A group address with a single name is not a link to somebody else's group: it means the conversation with that
   // agent.
   if (sibling === undefined && omitsDevice(written, viewer) && agentsIn(written).length > 1)
-    throw new ConclaveError("foreign-group", "this group does not name this device. To begin one, use `addressWith`");
+    throw new ConclaveError("foreign-group", "this device is not in the group. To start a group, use `addressWith`");
   if (sibling === undefined) return;
   if (omitsDevice(written, viewer))
     throw new ConclaveError("not-a-member", `this conversation is on your device ${sibling.agent}, not on this one`);

@@ -86,7 +86,7 @@ test("a part in a form that Conclave no longer has is shown whole, as data, in a
       report.map(({ parts }) => parts.map(({ text }) => text)),
       [[json], ["Yes", json]],
     );
-    for (const { marks } of report) assert.match(marks[0].text, /old, new or invalid/);
+    for (const { marks } of report) assert.match(marks[0].text, /older, newer or invalid/);
   }
 });
 

@@ -114,7 +114,8 @@ export class Files {
       const sealed = await encrypt(key, plain);
       const [plainHash, digest] = await Promise.all([sha256(plain), sha256(sealed)]);
       const part = partOf({ name, type, size: plain.length, sha256: plainHash, digest, key });
-      if (readFiles([part]).length === 0) throw invalidOptions("`name` is not well-formed text of 1 to 255 characters");
+      if (readFiles([part]).length === 0)
+        throw invalidOptions("`name` must be well-formed Unicode, 1 to 255 characters long");
       const allow = () => this.#client.call("createUpload", [digest, sealed.length], transfer.signal);
       await this.#http.put(digest, sealed, allow, transfer);
       await this.#cache.write(digest, sealed, transfer.signal);
@@ -125,7 +126,7 @@ export class Files {
   /** Fetches a file from the cache or the deployment, verifies it and decrypts it. Implements `Endpoint.download`. */
   async download(given: FilePart, options: DownloadOptions): Promise<Blob> {
     const [file] = readFiles([partOf(Object(given) as FilePart)]);
-    if (file === undefined) throw invalidOptions("the file is not one that `readFiles` returns");
+    if (file === undefined) throw invalidOptions("expected a file returned by `readFiles`");
     return this.#transfer(file.size, options, async (transfer) => {
       const { digest, size, key, type } = file;
       const ifIntact = async (bytes: Bytes | undefined) =>
@@ -133,12 +134,12 @@ export class Files {
       const cached = await ifIntact(await this.#cache.read(digest, size + TAG_BYTES));
       const sealed = cached ?? (await ifIntact(await this.#http.get(digest, size + TAG_BYTES, transfer)));
       if (sealed === undefined)
-        throw new ConclaveError("invalid-file", "the deployment serves other bytes than the post names");
+        throw new ConclaveError("invalid-file", "the deployment served a file that does not match the post");
       const plain = await decrypt(key, sealed);
       // A ciphertext can be valid under two different keys, so only the plaintext hash proves that all members get the
       // same file.
       if (plain === undefined || (await sha256(plain)) !== file.sha256)
-        throw new ConclaveError("invalid-file", "the author has uploaded another file than the post describes");
+        throw new ConclaveError("invalid-file", "the author uploaded a file that does not match the post");
       if (cached === undefined) await this.#cache.write(digest, sealed, transfer.signal);
       return new Blob([plain], { type: blobTypeOf(type) });
     });
@@ -147,8 +148,8 @@ export class Files {
   /** Runs a transfer until it finishes, the caller aborts it, or the endpoint closes. */
   async #transfer<T>(total: number, options: DownloadOptions, run: (transfer: Transfer) => Promise<T>): Promise<T> {
     if (total > this.#bytesMax) {
-      const where = this.#bytesMax < FILE_BYTES_MAX ? " in a Durable Object, which has little memory" : "";
-      throw new ConclaveError("too-large", `the file has ${total} bytes, and may have ${this.#bytesMax}${where}`);
+      const where = this.#bytesMax < FILE_BYTES_MAX ? " in a Durable Object, where memory is limited" : "";
+      throw new ConclaveError("too-large", `the file is ${total} bytes, but the limit is ${this.#bytesMax}${where}`);
     }
     const { onProgress } = options;
     if (onProgress !== undefined && typeof onProgress !== "function")

@@ -86,7 +86,7 @@ export class FileHttp {
         const chunk = (await reader?.read())?.value;
         if (chunk === undefined) return bytes.subarray(0, filled);
         if (filled + chunk.length > length)
-          throw new ConclaveError("invalid-file", "the deployment serves more bytes than the post says");
+          throw new ConclaveError("invalid-file", "the deployment served more bytes than the post declares");
         bytes.set(chunk, filled);
         filled += chunk.length;
       }
@@ -97,7 +97,7 @@ export class FileHttp {
   /** Runs one request, and aborts it after `silenceMs` without progress. */
   async #watched<T>(transfer: Transfer, silenceMs: number, run: (watched: Transfer) => Promise<T>): Promise<T> {
     const request = linkedController(transfer.signal);
-    const arm = () => startTimer(() => request.abort(new Error("no byte has moved for too long")), silenceMs);
+    const arm = () => startTimer(() => request.abort(new Error("the transfer stalled")), silenceMs);
     let disarm = arm();
     const onBytes = (bytes: number): void => {
       if (request.signal.aborted) return;
@@ -187,7 +187,7 @@ function refusal({ status, retryAfter }: Answer, what: "upload" | "download"): C
       "not-found",
       "the deployment does not have this file: it has expired, or was never uploaded",
     );
-  if (status === 501) return new ConclaveError("unimplemented", "this deployment stores no files");
+  if (status === 501) return new ConclaveError("unimplemented", "this deployment does not store files");
   if (status === 413) return new ConclaveError("too-large", `${refused}: a proxy limits the size of requests`);
   if (status === 401 || status === 403) return new ConclaveError("unauthenticated", refused);
   if (status !== 429) return new ConclaveError("network-unavailable", refused, { retryable: true });

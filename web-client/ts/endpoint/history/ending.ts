@@ -86,16 +86,15 @@ export async function exportConversation(
   options: ExportOptions,
 ): Promise<ExportedHistory> {
   const { confirm = false, timestamp = true, ending = !client.isReadOnly, within = 10_000, signal } = options;
-  if (typeof address !== "string") throw new ConclaveError("invalid-address", "an address is a string");
+  if (typeof address !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
   if (!(within >= 0 && within <= WITHIN_MS_MAX))
-    throw invalidOptions(`\`within\` is not from 0 to ${WITHIN_MS_MAX} milliseconds`);
+    throw invalidOptions(`\`within\` must be from 0 to ${WITHIN_MS_MAX} milliseconds`);
   if (!ending) {
-    if (confirm || options.timestamp) throw invalidOptions("`confirm` and `timestamp` need an ending");
+    if (confirm || options.timestamp) throw invalidOptions("`confirm` and `timestamp` require `ending`");
     return Object.assign(await exportHistory(client, address, signal), {
       confirmedBy: [],
       timestamp: undefined,
-      missing:
-        options.ending === false ? [] : ["The file has no ending, because the endpoint is open for reading only."],
+      missing: options.ending === false ? [] : ["The file has no ending because the endpoint is read-only."],
     });
   }
   const { descriptor, end } = await readLines(client, address, { start: { position: 0 } }, 1, signal);
@@ -119,7 +118,7 @@ export async function exportConversation(
   const missing = lacking(heads).map(({ agent, agentId }) => {
     const userId = users.get(agent);
     const who = userId === undefined ? agent : `${userText(userId)} (on ${agent})`;
-    if (heads.differing.includes(agentId)) return `${who} names a last post that this agent does not have.`;
+    if (heads.differing.includes(agentId)) return `${who} reported a last post that this agent does not have.`;
     return confirmedBy.includes(agent) ? `${who} confirmed only an earlier post.` : `${who} did not confirm in time.`;
   });
   missing.push(...unnamed);
@@ -144,7 +143,7 @@ export async function exportConversation(
     }
   } catch (error) {
     signal?.throwIfAborted();
-    missing.push(`The Registry gave no timestamp (${describeError(error)}).`);
+    missing.push(`The Registry did not provide a timestamp (${describeError(error)}).`);
   }
   return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
 }
@@ -163,7 +162,7 @@ function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | re
   const names = all.map(({ agent }) => agent);
   const wanted = confirm === true ? names : confirm || [];
   if (!Array.isArray(wanted) || !wanted.every((agent) => names.includes(agent))) {
-    throw invalidOptions("`confirm` is not a boolean or a list of members such as `agent:bob`");
+    throw invalidOptions("`confirm` must be a boolean or an array of members such as `agent:bob`");
   }
   return all.filter(({ agent }) => agent !== own && wanted.includes(agent));
 }

@@ -119,7 +119,7 @@ function within({ end, head }: SnapshotEnd, cursor: Cursor): PageQuery {
  */
 function nextPageQuery(snapshot: Snapshot, { next, items }: HistoryLines): PageQuery {
   if (items.length === 0)
-    throw new ConclaveError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
+    throw new ConclaveError("corrupt", `the store returned only ${next[0]} of ${snapshot.end[0]} posts`);
   return within(snapshot, next);
 }
 
@@ -158,7 +158,9 @@ export class Snapshots {
     const snapshot = this.#byId.get(id);
     const cursor = [Number(records), Number(reanchors)] as const;
     if (snapshot?.address !== address || !cursor.every(isCount)) {
-      throw invalidOptions("the continuation was released, or is not of this history; read its first page again");
+      throw invalidOptions(
+        "the continuation was released or belongs to another history; start again from the first page",
+      );
     }
     // Mark the snapshot as most recently used.
     this.#byId.delete(id);
@@ -177,7 +179,7 @@ function isCount(value: unknown): value is number {
 
 function checkPageSize(option: string, size: number): void {
   if (!isCount(size) || size < 1 || size > HISTORY_PAGE_MAX)
-    throw invalidOptions(`\`${option}\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
+    throw invalidOptions(`\`${option}\` must be an integer from 1 to ${HISTORY_PAGE_MAX}`);
 }
 
 /**
@@ -260,7 +262,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
   async #page(options: HistoryOptions): Promise<HistoryPage> {
     const { after, continuation, last, limit = last ?? HISTORY_PAGE_DEFAULT, signal } = options;
     const address = this.#address;
-    if (typeof address !== "string") throw new ConclaveError("invalid-address", "an address is a string");
+    if (typeof address !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
     if (last !== undefined) {
       checkPageSize("last", last);
       if (after !== undefined || continuation !== undefined)
@@ -268,7 +270,9 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     }
     checkPageSize("limit", limit);
     if (after !== undefined && (continuation !== undefined || (typeof after !== "string" && !isCount(after)))) {
-      throw invalidOptions("`after` is a record hash or a number of posts, without `continuation`");
+      throw invalidOptions(
+        "`after` must be a record hash or a number of posts, and cannot be combined with `continuation`",
+      );
     }
     const resumed = continuation === undefined ? undefined : this.#snapshots.resume(continuation, address);
     let query: PageQuery;

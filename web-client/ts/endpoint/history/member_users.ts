@@ -44,7 +44,7 @@ export async function usersOf(
   const missing: string[] = [];
   for (const [index, { agent }] of devices.entries()) {
     const userId = found[index];
-    if (userId === undefined) missing.push(`The Registry did not name the user of ${agent}.`);
+    if (userId === undefined) missing.push(`The Registry did not identify the user of ${agent}.`);
     else users.set(agent, userId);
   }
   return { users, missing };

@@ -90,9 +90,9 @@ export async function readProof(
 ): Promise<PostProof> {
   const { author, signal } = options;
   if (typeof address !== "string" || (author !== undefined && typeof author !== "string")) {
-    throw new ConclaveError("invalid-address", "an address is a string");
+    throw new ConclaveError("invalid-address", "the address must be a string");
   }
-  if (typeof post !== "string") throw new ConclaveError("not-found", "the id of a post is a string");
+  if (typeof post !== "string") throw new ConclaveError("not-found", "the post id must be a string");
   const { descriptor, from, items } = await readLines(client, address, { start: { post }, author }, 1, signal);
   const [line = ""] = items;
   const record = JSON.parse(line) as CertifiedRecord;

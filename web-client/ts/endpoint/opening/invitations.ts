@@ -35,10 +35,10 @@ const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>
 export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = false }: InvitationOptions): Policy {
   if (typeof sleeps !== "boolean") throw invalidOptions("`sleeps` is not a boolean");
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
-    throw invalidOptions('`accept` is not "all", "none" or a function');
+    throw invalidOptions('`accept` must be "all", "none" or a function');
   }
   if (!Array.isArray(known) || !known.every((party) => isAgent(party) || userIdOf(party))) {
-    throw invalidOptions("`known` is not a list of addresses such as `agent:bob` or `user:ann`");
+    throw invalidOptions("`known` must be an array of addresses such as `agent:bob` or `user:ann`");
   }
   checkQuotaBytes(quotaBytes);
   const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = quotaBytes ?? {};
@@ -47,7 +47,7 @@ export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = f
       (bytes) => bytes !== undefined && !(Number.isSafeInteger(bytes) && bytes > 0),
     )
   ) {
-    throw invalidOptions("a value of `quotaBytes` is not a positive whole number");
+    throw invalidOptions("the values in `quotaBytes` must be positive integers");
   }
   const hasRule = typeof accept === "function";
   return { admitsAll: accept === "all", hasRule, knownBytes, strangerBytes, allStrangersBytes, sleeps };
@@ -78,7 +78,7 @@ export function invitationOf(
  * devices. It makes no Registry lookup, so a stranger cannot use it to trigger one.
  */
 async function devicesIn(client: EndpointClient, address: Address, users: readonly UserAddress[]) {
-  if (!users.every(userIdOf)) throw new ConclaveError("invalid-address", "a user's address is `user:ID`");
+  if (!users.every(userIdOf)) throw new ConclaveError("invalid-address", "a user's address must be `user:ID`");
   const wanted = await Promise.all(users.map((user) => principalOf(idOf(user))));
   const devices = await client.call("principals", [address]);
   return devices.flatMap(([device, principal]) => (wanted.includes(principal) ? [device] : []));
@@ -170,7 +170,7 @@ function decideBy(
         // Call the rule first, so that a stranger whom it rejects does not trigger a Registry lookup.
         if ((await rule(invitationOf(client, states, invitation))) !== true) continue;
         if (await isFromRevokedDevice(client, states, invitation))
-          client.log.warn("invitation of a retired or suspended device refused", { conversation: address });
+          client.log.warn("invitation from a retired or suspended device refused", { conversation: address });
         else await client.call("choose", ["admit", address]);
       } catch (error) {
         // The invitation keeps waiting, and `Endpoint.invitations` lists it.

@@ -23,7 +23,7 @@ export async function moveAgent(
   client: EndpointClient,
   passphrase: string,
 ): Promise<Blob> {
-  if (user !== undefined) throw invalidOptions("a device does not move: log in on the other one");
+  if (user !== undefined) throw invalidOptions("a user's device cannot be moved: log in on the new device instead");
   checkPassphrase(passphrase);
   await client.call("retire", [url]).catch((thrown: unknown) => {
     // The endpoint may shut down with `moved` before the response arrives.
@@ -47,7 +47,7 @@ export async function unpackAgent<Opened>(
   }
   const moved = await abortable(readMovedAgent(file, passphrase), signal);
   const name = moved.agent.agent_name;
-  if ((options.name ?? name) !== name) throw invalidOptions(`the file has the agent ${name}: leave out \`name\``);
+  if ((options.name ?? name) !== name) throw invalidOptions(`the file contains the agent ${name}: omit \`name\``);
   const address = backend === undefined ? (url ?? moved.url) : url;
   // The address counts as confirmed, because the caller paired this agent with it and the server had no say.
   const opening = { confirmAddress: true, ...options, name, url: address } as OpeningOptions<Opened>;

@@ -64,7 +64,7 @@ export async function openEndpoint<Opened extends Named>(
   options: OpeningOptions<Opened>,
   create: Create<Opened>,
 ): Promise<Opened> {
-  if (typeof options !== "object" || options === null) throw invalidOptions("there are no options");
+  if (typeof options !== "object" || options === null) throw invalidOptions("an options object is required");
   const { credential, readOnly = false } = options;
   if (typeof readOnly !== "boolean") throw invalidOptions("`readOnly` is not a boolean");
   if (readOnly)
@@ -121,16 +121,16 @@ async function joinStore<Opened extends Named>(
   }
   const problem = admissionToken !== undefined && cleartextProblem(new URL(url));
   if (problem) throw invalidOptions(`\`url\` ${problem}`);
-  if (name !== undefined && user !== undefined) throw invalidOptions("pass either `name` or `user`");
+  if (name !== undefined && user !== undefined) throw invalidOptions("pass either `name` or `user`, not both");
   const { verifyAll = false, onReadable } = options;
   if (typeof verifyAll !== "boolean") throw invalidOptions("`verifyAll` is not a boolean");
   if (typeof onReadable !== "function" && onReadable !== undefined)
     throw invalidOptions("`onReadable` is not a function");
-  if (newDevices !== "accept" && newDevices !== "ask") throw invalidOptions('`newDevices` is not "accept" or "ask"');
+  if (newDevices !== "accept" && newDevices !== "ask") throw invalidOptions('`newDevices` must be "accept" or "ask"');
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
   if (host !== browser && options.worker)
-    throw invalidOptions("`worker` is for browsers: here, open the endpoint in a worker thread of your own");
+    throw invalidOptions("`worker` is only supported in browsers: open the endpoint in your own worker thread instead");
   // Not awaited, because some browsers prompt the user.
   void requestPersistence();
   const startWorker = host === browser ? workerStarter(options, onOpening, openingEnded) : undefined;
@@ -223,7 +223,7 @@ export function connectionOf({ url, backend, credential, credentials, headers, f
     }
     const shared = unwrap(backend)?.[CONNECTION];
     if (shared instanceof Connection) return shared;
-    throw invalidOptions("`backend` is not what `Backend.connect` gave");
+    throw invalidOptions("`backend` must be the result of `Backend.connect`");
   }
   return connectTo(url ?? "", credential, { credentials, headers, fetch });
 }

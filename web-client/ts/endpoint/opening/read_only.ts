@@ -20,7 +20,7 @@ import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoin
 import type { Watcher } from "../../owner/messages.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
-const REASON = "the endpoint is open for reading only";
+const REASON = "the endpoint is read-only";
 
 /**
  * The operations allowed on a read-only endpoint. All others, including any added later, are rejected. Allowed
@@ -74,7 +74,7 @@ export async function readOnlyOptions<Opened>(
   const snapshot = await withDatabase(host.existing(store), async (original) =>
     original.tables.length > 0 ? MemoryDatabase.copyOf(original) : undefined,
   );
-  if (snapshot === undefined) throw new ConclaveError("not-found", `there is no store of ${user ?? name} to read here`);
+  if (snapshot === undefined) throw new ConclaveError("not-found", `no store found for ${user ?? name}`);
   const { registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm } = options;
   const kept = { name, user, registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm };
   const fetch = () => Promise.reject(refusal());

@@ -113,7 +113,7 @@ export class SelectedStore implements Store {
     if (known === undefined || known.includes(address)) return;
     throw new ConclaveError(
       "address-unconfirmed",
-      `this agent was opened at ${known.at(-1)}, and never at ${address}. To delete it anyway, pass \`confirmAddress: true\``,
+      `this agent was opened at ${known.at(-1)}, but never at ${address}. To delete it anyway, pass \`confirmAddress: true\``,
     );
   }
 

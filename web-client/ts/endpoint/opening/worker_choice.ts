@@ -38,7 +38,8 @@ export function workerStarter(
   const isOwn =
     typeof worker === "function" ||
     (typeof worker === "object" && worker !== null && ("postMessage" in worker || "port" in worker));
-  if (worker !== "shared" && worker !== "dedicated" && !isOwn) throw invalidOptions("`worker` is none of its values");
+  if (worker !== "shared" && worker !== "dedicated" && !isOwn)
+    throw invalidOptions('`worker` must be "shared", "dedicated", false, a worker or a function');
   const conflict = conflictWithWorker(options);
   if (conflict !== undefined) throw invalidOptions(conflict);
   // Some contexts, such as certain workers, cannot start a worker, so the endpoint runs in the current context.
@@ -87,7 +88,7 @@ function defaultStarter(
       // Fall back to the page if the worker did not start or cannot receive the module. If the error had another cause,
       // the page will run into it too.
       if (!hasCode(thrown, "module-unavailable", "invalid-options")) throw thrown;
-      visit.log.info("no worker can start, so the page runs the endpoint", errorFields(thrown));
+      visit.log.info("no worker could start, so the endpoint runs in the page", errorFields(thrown));
       return undefined;
     }
   };
@@ -95,8 +96,8 @@ function defaultStarter(
 
 /** Returns an error message if one of the options is incompatible with running in a worker. */
 function conflictWithWorker({ backend, fetch, share }: OpeningOptions): string | undefined {
-  if (backend !== undefined) return "a worker has a connection of its own: give it `url` and not `backend`";
+  if (backend !== undefined) return "a worker uses its own connection: pass `url` instead of `backend`";
   if (fetch !== undefined)
-    return "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a worker of your own";
+    return "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a custom worker";
   return share === false ? "an endpoint in a worker is always shared: leave out `share`" : undefined;
 }

@@ -35,7 +35,7 @@ export async function* readInbox(
   client: EndpointClient,
   { from = 0, follow = false, inPages = false, signal }: InboxOptions,
 ): AsyncIterableIterator<Delivery> {
-  if (!Number.isSafeInteger(from) || from < 0) throw invalidOptions("`from` is not the `sequence` of a delivery");
+  if (!Number.isSafeInteger(from) || from < 0) throw invalidOptions("`from` must be the `sequence` of a delivery");
   if (inPages) return yield* readPages(client, from);
   while (signal?.aborted !== true) {
     const raw = await client.call("peek", [from, follow], signal).catch((thrown: unknown) => {

@@ -80,7 +80,9 @@ function withContextOf(content: Content, other: Content): Content {
 function asPending(cause: unknown): never {
   const isTurnedAway = hasCode(cause, "certification-unavailable") && cause.retryable;
   if (!isTurnedAway && !hasCode(cause, "closed")) throw cause;
-  throw new ConclaveError("delivery-pending", `the post is stored, but: ${describeError(cause)}`, { cause });
+  throw new ConclaveError("delivery-pending", `the post was stored but is still pending: ${describeError(cause)}`, {
+    cause,
+  });
 }
 
 /** @internal */
@@ -104,7 +106,7 @@ function logged(log: Log, [to, , post]: PostArguments, sending: Promise<SentPost
 }
 
 function postOf(to: unknown, content: unknown, { until = "certified", signal }: SendOptions): PostArguments {
-  if (until !== "stored" && until !== "certified") throw invalidOptions('`until` is "stored" or "certified"');
+  if (until !== "stored" && until !== "certified") throw invalidOptions('`until` must be "stored" or "certified"');
   signal?.throwIfAborted();
   const parts = typeof content === "string" ? [{ type: "text", text: content }] : content;
   // Generate the id here, so that a call that is retried on a new owning tab still refers to the same post.
@@ -113,13 +115,13 @@ function postOf(to: unknown, content: unknown, { until = "certified", signal }: 
 }
 
 function addressOf(to: unknown): string {
-  if (typeof to !== "string") throw new ConclaveError("invalid-address", "an address is a string");
+  if (typeof to !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
   return to;
 }
 
 /** Validates the idempotency key of `sendOnce`, except for its length, which the wasm module checks. */
 function keyOf(key: unknown): string {
-  if (typeof key !== "string") throw invalidOptions("a post's key is a string");
+  if (typeof key !== "string") throw invalidOptions("a post's key must be a string");
   checkWellFormed(key, "a post's key");
   return key;
 }

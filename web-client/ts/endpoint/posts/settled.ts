@@ -28,7 +28,7 @@ export async function untilQuiet(
   pending: PendingSends,
   { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
 ): Promise<void> {
-  if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptions("`quietMs` is not a number of milliseconds");
+  if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptions("`quietMs` must be a non-negative number");
   // Loop, because a new send may start during the quiet period.
   do {
     await pending.untilEmpty(signal);
@@ -47,5 +47,5 @@ export async function reportUnsentOnce(state: EndpointState, own: AgentAddress, 
   const addresses = withUnsentPosts(state, own, await values.get<string[]>(REPORTED_BY_SETTLED));
   if (addresses.length === 0) return;
   await values.put(REPORTED_BY_SETTLED, [...unsent.values()]);
-  throw cannotLeave(addresses, "will never be sent unless other members come online, and then this device again");
+  throw cannotLeave(addresses, "will never be sent unless other members come online and this device then reconnects");
 }

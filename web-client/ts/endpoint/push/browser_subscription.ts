@@ -105,7 +105,7 @@ const isFor = ({ options }: PushSubscription, key: Uint8Array): boolean =>
 function fail(cause: unknown): never {
   if (isError(cause) && cause.name === "NotAllowedError")
     throw new ConclaveError("permission-denied", "the user has not allowed notifications", { cause });
-  throw new ConclaveError("network-unavailable", `the browser can not subscribe: ${describeError(cause)}`, {
+  throw new ConclaveError("network-unavailable", `the browser failed to subscribe: ${describeError(cause)}`, {
     cause,
     retryable: true,
   });

@@ -80,7 +80,7 @@ export async function enablePush(
   if (!registration.pushManager)
     throw new ConclaveError(
       "unimplemented",
-      "this browser has no Web Push here. On iOS, add the app to the Home Screen",
+      "Web Push is not available in this browser context. On iOS, add the app to the Home Screen",
     );
   return new BrowserSubscription(client, registration).enable({ title, navigate, requests: invitations });
 }
@@ -100,5 +100,5 @@ function addressOf(option: string, address: unknown, base?: string): string {
     // Expected: a TypeError from `URL`. It is not rethrown, because it includes the address, which may contain a
     // secret.
   }
-  throw invalidOptions(`\`${option}\` is not an address`);
+  throw invalidOptions(`\`${option}\` is not a valid URL`);
 }

@@ -23,12 +23,12 @@ export function requireStorage(): void {
   if (!hasIndexedDb) {
     throw new ConclaveError(
       "store-unavailable",
-      "there is no IndexedDB here to store the agent: use `Endpoint` in a browser, or bundle it with the `node` condition for Node, Bun or Deno",
+      "IndexedDB is not available to store the agent: use `Endpoint` in a browser, or bundle it with the `node` condition for Node, Bun or Deno",
     );
   }
   if (!globalThis.navigator?.locks) {
     const why =
       globalThis.isSecureContext === false ? "serve the page over https or from localhost" : "use a newer browser";
-    throw new ConclaveError("store-unavailable", `there are no Web Locks here: ${why}`);
+    throw new ConclaveError("store-unavailable", `Web Locks are not available: ${why}`);
   }
 }

@@ -157,7 +157,7 @@ export function open(
         reject(
           new ConclaveError(
             "store-locked",
-            "another page keeps this store open in an older release: close it and try again",
+            "another page running an older release has this store open: close it and try again",
           ),
         );
       }, BLOCKED_WAIT_MS);
@@ -217,7 +217,7 @@ function wrap(database: IDBDatabase): Database {
   };
   database.onversionchange = () => {
     close();
-    wrapped.onLost?.("another page upgrades or deletes the database");
+    wrapped.onLost?.("another page is upgrading or deleting the database");
   };
   const transact: Database["transact"] = (isWrite, tables, lookups, decide) =>
     new Promise<void>((resolve, reject) => {

@@ -25,7 +25,7 @@ export async function requireKeyStorage(): Promise<void> {
   if (await canStore(await newKey())) return;
   throw new ConclaveError(
     "store-unavailable",
-    "this browser cannot store a CryptoKey here, as WebKit cannot in a shared worker: open the agent in a page or a dedicated worker",
+    "this browser cannot store a CryptoKey here (WebKit cannot in shared workers): open the agent in a page or a dedicated worker",
   );
 }
 

@@ -71,7 +71,7 @@ export const workerLockName = (page: string): string => `${page}/worker`;
 function unavailable(cause: unknown): ConclaveError {
   return new ConclaveError(
     "store-unavailable",
-    "this browser offers no Web Locks here (they need a secure context, and a frame that may store)",
+    "Web Locks are not available (they require a secure context and a frame with storage access)",
     { cause },
   );
 }

@@ -72,7 +72,7 @@ export class ObjectDatabase implements Database {
   static upgrade(storage: ObjectStorage, name: string, wanted: Layout, changes: readonly Change[]): ObjectDatabase {
     const before = ObjectDatabase.existing(storage, name);
     if (before !== undefined && before.version >= wanted.version)
-      throw new ConclaveError("closed", `the database "${name}" was upgraded meanwhile: open it again`);
+      throw new ConclaveError("closed", `the database "${name}" was upgraded concurrently: open it again`);
     const layout = { version: wanted.version, tables: [...new Set([...(before?.tables ?? []), ...wanted.tables])] };
     const database = new ObjectDatabase(storage, name, layout);
     database.#commit(changes, () => {

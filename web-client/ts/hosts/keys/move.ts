@@ -62,14 +62,15 @@ export interface MovedAgent {
  */
 export function checkPassphrase(passphrase: string): void {
   if (typeof passphrase !== "string" || passphrase.length < PASSPHRASE_LENGTH_MIN) {
-    throw invalidOptions(`the passphrase must have at least ${PASSPHRASE_LENGTH_MIN} characters`);
+    throw invalidOptions(`the passphrase must be at least ${PASSPHRASE_LENGTH_MIN} characters long`);
   }
 }
 
 /** Exports a store that has been marked as moved to a file encrypted with `passphrase`. */
 export function packStore(host: Host, store: string, passphrase: string): Promise<Blob> {
   const checkMoved = (existing: Locals | undefined): void => {
-    if (existing?.moved === undefined) throw new ConclaveError("not-found", "this store has no moved agent");
+    if (existing?.moved === undefined)
+      throw new ConclaveError("not-found", "this store does not contain a moved agent");
   };
   return whileLocked(host, store, checkMoved, async () => {
     const agent = parseAgent((await findLocals(host, store)) ?? {});
@@ -93,7 +94,7 @@ export async function readMovedAgent(file: Blob | BufferSource, passphrase: stri
   const locals = toLocals(LOCAL_NAMES.map((name) => rows.get(name)));
   const agent = parseAgent(locals);
   if (agent === undefined || locals.moved === undefined)
-    throw new ConclaveError("invalid-file", "the file has no moved agent");
+    throw new ConclaveError("invalid-file", "the file does not contain a moved agent");
   return { url: locals.moved, agent, locals, pages };
 }
 
@@ -123,7 +124,7 @@ function checkReplaceable(existing: Locals, { locals, agent }: MovedAgent): void
     // The agent is returning to a store that it moved out of earlier.
     if (existing.moved !== undefined && arrivals(locals) > arrivals(existing)) return;
     if (arrivals(locals) < arrivals(existing)) throw new ConclaveError("already-exists", "this file was already used");
-    throw new ConclaveError("wrong-store", "this file was made from this store: the agent must arrive in another one");
+    throw new ConclaveError("wrong-store", "this file was exported from this store: import it into a different one");
   }
   // Opening the agent on this device before importing its file fails with `name-taken` and leaves behind a store whose
   // key was never registered. That store is safe to replace.

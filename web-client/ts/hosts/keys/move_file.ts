@@ -54,34 +54,34 @@ export async function sealFile(
 export async function openFile(file: Blob, passphrase: string): Promise<TableChunk[]> {
   let offset = 0;
   const read = async (length: number): Promise<ArrayBuffer> => {
-    if (offset + length > file.size) throw new RangeError("it ends too early");
+    if (offset + length > file.size) throw new RangeError("it is truncated");
     return file.slice(offset, (offset += length)).arrayBuffer();
   };
   try {
     const header = await read(HEADER_BYTES);
     if (!new TextDecoder().decode(header).startsWith(MAGIC))
-      throw new TypeError("it is another kind of file, or from a newer release");
+      throw new TypeError("it is not a transfer file, or is from a newer release");
     const checksum = new Uint8Array(await crypto.subtle.digest("SHA-256", header));
     if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join())
-      throw new TypeError("its header was changed");
+      throw new TypeError("its header is corrupt");
     const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
     // Expected: Web Crypto's OperationError, which gives no reason.
     await decrypt(header.slice(-TAG_BYTES)).catch(() => {
-      throw new ConclaveError("wrong-passphrase", "the passphrase does not open this file");
+      throw new ConclaveError("wrong-passphrase", "wrong passphrase for this file");
     });
     const pages: TableChunk[] = [];
     for (;;) {
       const sealed = await read(new DataView(await read(LENGTH_BYTES)).getUint32(0));
       // Expected: Web Crypto's OperationError. The passphrase has been verified, so the frame must be corrupt.
-      const frame = await decrypt(sealed).catch(() => Promise.reject(new TypeError("its content was changed")));
+      const frame = await decrypt(sealed).catch(() => Promise.reject(new TypeError("its content is corrupt")));
       if (frame.byteLength === 0) break;
       pages.push(parsePage(new Uint8Array(frame)));
     }
-    if (offset < file.size) throw new RangeError("it has bytes after its end");
+    if (offset < file.size) throw new RangeError("it has trailing bytes");
     return pages;
   } catch (cause) {
     if (cause instanceof ConclaveError) throw cause;
-    throw new ConclaveError("invalid-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
+    throw new ConclaveError("invalid-file", `failed to read the file at byte ${offset}: ${describeError(cause)}`, {
       cause,
     });
   }

@@ -39,7 +39,7 @@ export function inFile(file: string): Medium {
     protect: () => closeToOthers(file),
     consolidate(sqlite) {
       if (Number(sqlite.prepare("PRAGMA wal_checkpoint(FULL)").get()?.["busy"]) !== 0)
-        throw locked(`another program keeps reading ${file}`);
+        throw locked(`another program is still reading ${file}`);
     },
   };
 }
@@ -49,7 +49,7 @@ export function inFile(file: string): Medium {
  * connection, which only `remove` closes.
  */
 export class InMemory implements Medium {
-  readonly name = "the store in memory";
+  readonly name = "the in-memory store";
   #sqlite: DatabaseSync | undefined;
 
   exists(): boolean {

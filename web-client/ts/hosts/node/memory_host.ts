@@ -31,7 +31,7 @@ export const memory: PlatformHost = {
   require: loadSqlite,
   namedStore: (storageName) => PREFIX + JSON.stringify([storageName]),
   defaultStore: async (identifier, _url, name) => PREFIX + JSON.stringify([identifier, name]),
-  describe: () => "this process's memory, which keeps no key after the process ends",
+  describe: () => "this process's memory, which is lost when the process exits",
   recallIdentifier: async (url) => identifiers.get(url),
   rememberIdentifier: async (url, identifier) => void identifiers.set(url, identifier),
   peers: peersOf,
@@ -52,7 +52,7 @@ export const memory: PlatformHost = {
 
   async withLock(store, action, waitMs = 0) {
     const unlock = await peersOf(store).ownWithin(waitMs);
-    if (unlock === undefined) throw locked("another endpoint has this store in memory open: close it first");
+    if (unlock === undefined) throw locked("another endpoint has this in-memory store open: close it first");
     return action().finally(unlock);
   },
 

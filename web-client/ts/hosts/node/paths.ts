@@ -39,6 +39,6 @@ function expand(given: string | URL): string {
   const [start] = NOT_LITERAL.exec(given) ?? [];
   if (start === undefined) return given;
   throw invalidOptions(
-    `the store's path begins with "${start}", which is not expanded here: write the whole path, or begin it with ~/ or ./`,
+    `the store's path starts with "${start}", which is not expanded here: use the full path, or start it with ~/ or ./`,
   );
 }

@@ -95,7 +95,7 @@ function refuseMountPoint(file: string): void {
   if (!mountPoints().includes(file)) return;
   throw new ConclaveError(
     "store-unavailable",
-    `${file} is a mount point, but a store also needs the files beside it: mount its folder instead, and name a file in that folder`,
+    `${file} is a mount point, but a store also needs the files next to it: mount its folder instead, and use a file in that folder`,
   );
 }
 

@@ -70,7 +70,7 @@ export function storeError(file: string, cause: unknown): ConclaveError {
     case "EDQUOT":
       return new ConclaveError(
         "quota-exceeded",
-        `the disk of ${file} is full: free some space and open the agent again`,
+        `the disk that holds ${file} is full: free some space and open the agent again`,
         {
           cause,
           retryable: true,
@@ -99,7 +99,7 @@ export function storeError(file: string, cause: unknown): ConclaveError {
     default:
       return new ConclaveError(
         "persistence-failed",
-        `${file} failed (${message}): check the disk and its free space, and open the agent again`,
+        `failed to access ${file} (${message}): check the disk and its free space, and open the agent again`,
         { cause },
       );
   }

@@ -32,7 +32,7 @@ export async function callPush<Request, Response>(
   value: NoInfer<Request>,
 ): Promise<Response> {
   closed.throwIfAborted();
-  const late = () => new Error("there was no answer in time");
+  const late = () => new Error("the request timed out");
   return withDeadline({ ms: CALL_MS, late }, closed, (signal) => callOnce(connection, rpc, value, { signal }));
 }
 
@@ -62,10 +62,10 @@ export function pushError(cause: unknown): ConclaveError {
       return error("unimplemented", "the deployment does not offer this kind of push");
     case "invalid-argument":
     case "out-of-range":
-      return error("invalid-argument", "the deployment refuses this target");
+      return error("invalid-argument", "the deployment rejected this push target");
     case "resource-exhausted":
-      return error("resource-exhausted", "the deployment has no room for this target", true);
+      return error("resource-exhausted", "the deployment has no capacity for this push target", true);
     default:
-      return error("network-unavailable", "the deployment can not be reached for push", true);
+      return error("network-unavailable", "the deployment cannot be reached to set up push", true);
   }
 }

@@ -130,7 +130,7 @@ export class Recipient {
       await this.#save(this.#state.refused(thrown));
       return thrown;
     }
-    throw new ConclaveError("network-unavailable", "the deployment does not keep the subscriptions", {
+    throw new ConclaveError("network-unavailable", "the deployment keeps losing the push subscriptions", {
       retryable: true,
     });
   }

@@ -25,7 +25,7 @@ export function useOnInvalid(): OnInvalid {
     (value, reason) => {
       if (log === undefined || warned.get(log)?.has(value)) return;
       warned.set(log, new Set(warned.get(log)).add(value));
-      log.warn("the chat shows a default in place of an invalid value", { value, reason });
+      log.warn("invalid value passed to the chat, using the default", { value, reason });
     },
     [log],
   );

@@ -94,7 +94,7 @@ export class Presenter {
   time(ms: number): string {
     // Some timestamps come from the backend, and a formatter throws on one that is not a valid date.
     if (!isTime(ms)) {
-      this.#onInvalid("time", "it is no date");
+      this.#onInvalid("time", "not a valid date");
       return "?";
     }
     const date = new Date(ms);

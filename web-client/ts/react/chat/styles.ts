@@ -53,7 +53,7 @@ div:where(.conclave-chat) { border: revert-layer; }
 
 const COMMON = `
 :where(.conclave-chat, .conclave-conversations) :where(*) { box-sizing: border-box; }
-/* Firefox aligns all text in a list item by the direction of the list. */
+/* Firefox otherwise aligns a list item's text to the list's direction. */
 .conclave-items, .conclave-items > li { margin: 0; padding: 0; list-style: none; text-align: start; }
 :is(.conclave-export, .conclave-notice, .conclave-unsent, .conclave-buttons, .conclave-post, .conclave-bubble) > :is(p, details) { margin: 0; }
 :is(.conclave-chat, .conclave-conversations) :focus-visible { outline: 2px solid; outline-color: var(--_accent); outline-offset: -2px; }
@@ -118,7 +118,7 @@ const LIST = `
 .conclave-when { color: var(--_quiet); font-size: 0.75rem; white-space: nowrap; }
 .conclave-when > b { color: var(--_warning); font-weight: 600; }
 .conclave-last { grid-column: 2; display: flex; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; white-space: pre; }
-/* A line cuts at the end of the page's direction, where a text of the other direction starts. So each text is a box that cuts itself. */
+/* Truncate each text in its own box, or text that runs against the page's direction would lose its start. */
 .conclave-last > bdi, .conclave-last-file > span, :is(.conclave-line, .conclave-author) > .conclave-names bdi {
   display: inline-block; max-width: 100%; overflow: hidden; text-overflow: ellipsis; vertical-align: bottom; white-space: nowrap;
 }
@@ -139,7 +139,7 @@ const LIST = `
 const FRAME = `
 .conclave-chat > * { --_inset: max(12px, 2.5%, 50% - 24rem); flex: auto; display: flex; flex-direction: column; height: 100%; overflow: hidden auto; }
 .conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; flex-basis: 12rem; padding: 1rem; color: var(--_quiet); }
-/* A post that arrives during a drag counts as seen, so this must not hide it. */
+/* Posts that arrive during a drag count as seen, so the overlay must not hide them. */
 .conclave-chat > .conclave-drop {
   position: absolute; inset: 0.375rem; justify-content: end; height: auto; border: 2px dashed; border-radius: var(--_radius); pointer-events: none;
   background: color-mix(in srgb, currentColor 10%, transparent); color: var(--_accent); font-weight: 600; text-align: center;
@@ -150,7 +150,7 @@ const FRAME = `
 .conclave-bar > .conclave-faces + div { flex: 1 4.5rem; min-width: 0; }
 .conclave-bar h2 { margin: 0; padding: 0; border: 0; color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
 .conclave-bar .conclave-title { display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 3; white-space: normal; }
-/* The person must know who reads her posts. */
+/* Never truncate the names: users must see who can read their posts. */
 .conclave-bar .conclave-names { white-space: normal; }
 @media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar h2 { font-size: 0.875rem; } }
 .conclave-export:not(:empty) {
@@ -170,34 +170,34 @@ const FRAME = `
 `;
 
 const POSTS = `
-/* With less height, the end of the list would show only the time of the last post, and no new post would be seen. */
+/* Any shorter and only the last post's time would be visible, so new posts would never count as seen. */
 .conclave-timeline { position: relative; flex: 1 1000000 24rem; min-height: 4.5rem; }
 .conclave-timeline > .conclave-action { position: absolute; bottom: 0.75rem; left: 50%; translate: -50%; border-radius: 2rem; box-shadow: 0 4px 16px -4px #0006; }
-/* Without its own layer, Chromium paints all visible posts again whenever a new one scrolls them. */
+/* A separate layer stops Chromium from repainting every visible post when a new one scrolls in. */
 .conclave-scroller {
   position: absolute; inset: 0; display: flex; flex-direction: column; overflow: hidden auto; overflow-anchor: none; will-change: scroll-position;
 }
-/* A short conversation sits at the bottom, next to the field. */
+/* Align a short conversation to the bottom, next to the message field. */
 .conclave-scroller > div { margin-top: auto; padding: 1rem var(--_inset) 0.5rem; }
 .conclave-scroller > div > :not(ol) { display: flex; width: fit-content; max-width: 26rem; margin: 0 auto 1rem; text-align: center; }
 
-/* A positioned post has its own paint layer, which Chromium reuses. Otherwise it paints the earlier posts again for each new one. */
+/* Positioning gives each post a paint layer, which Chromium reuses instead of repainting it for every new post. */
 .conclave-post { position: relative; }
-/* The gutter is in pixels, so that a larger font does not take room from the text. */
+/* The gutter is in pixels so that it does not grow with the font and squeeze the text. */
 .conclave-chat .conclave-post { display: grid; grid-template-columns: 40px minmax(0, 1fr); justify-items: start; margin-top: 0.625rem; }
 .conclave-chat .conclave-post[data-continues] { margin-top: 0.125rem; }
 .conclave-chat .conclave-post[data-mine] { grid-template-columns: 1rem minmax(0, 1fr); justify-items: end; }
 .conclave-post > * { grid-column: 2; max-width: 100%; }
 .conclave-post > .conclave-avatar { --_size: 32px; grid-area: 2 / 1; }
 .conclave-author { margin-bottom: 0.25rem; font-size: 0.8125rem; }
-/* The name stays for screen readers. */
+/* Visually hidden, but still available to screen readers. */
 .conclave-post:is([data-continues], [data-mine]) > :is(.conclave-author, .conclave-avatar) { width: 1px; height: 1px; margin: 0; overflow: hidden; clip-path: inset(50%); }
 .conclave-post > .conclave-bubble {
   grid-row: 2; display: grid; grid-template-columns: minmax(0, 1fr); gap: 0.375rem; max-width: min(100%, 32rem); padding: 0.5rem 0.875rem;
   border: 1px solid transparent; border-radius: calc(2.25 * var(--_radius)); border-start-start-radius: calc(0.6 * var(--_radius));
   background: color-mix(in srgb, var(--_text) 8%, var(--_background));
 }
-/* Without the clipping, stacked combining marks would paint over the rest of the page. */
+/* Clip stacked combining marks, which could otherwise paint over the rest of the page. */
 .conclave-post-text, .conclave-quote > div { overflow: hidden; white-space: pre-wrap; }
 .conclave-block { content-visibility: auto; contain-intrinsic-size: auto 32rem auto 24rem; }
 .conclave-bubble > .conclave-block { display: grid; grid-template-columns: inherit; gap: inherit; }
@@ -210,19 +210,19 @@ const POSTS = `
 }
 .conclave-quote .conclave-names { white-space: normal; }
 .conclave-quote .conclave-names small { border-color: inherit; color: inherit; }
-/* The containment keeps a card from painting over its post's marks. */
+/* Containment stops a card from painting over its post's marks. */
 .conclave-card {
   contain: paint; overflow-x: auto; margin-inline: -0.375rem; padding: 0.625rem 0.75rem 0.25rem; border: 1px solid var(--_line);
   border-radius: calc(1.5 * var(--_radius)); background: var(--_background); color: var(--_text);
 }
-/* A selector that starts at the scroller would restyle every post whenever the attribute changes. */
+/* Set per card, because toggling the attribute on the scroller would restyle every post. */
 .conclave-card[data-moved] > div * { pointer-events: none !important; }
 .conclave-card > details > summary { width: fit-content; padding: 0.375rem 0.25rem; color: var(--_quiet); font-size: 0.75rem; cursor: pointer; }
 .conclave-card > details > .conclave-post-text { margin-bottom: 0.5rem; }
-/* The padding leaves room for a focus ring, which the containment would cut off. */
+/* The padding stops containment from clipping focus rings. */
 .conclave-formatted > div { contain: paint; overflow-x: auto; margin: -0.125rem; padding: 0.125rem; }
 .conclave-formatted > details > summary { width: fit-content; padding: 0.375rem 0.125rem 0.125rem; font-size: 0.75rem; opacity: 0.85; cursor: pointer; }
-/* A quotation leads here. */
+/* Highlight the focused post, such as the target of a quotation. */
 .conclave-post:has(.conclave-receipt:focus) > .conclave-bubble { outline: 1px solid var(--_accent); outline-offset: 2px; }
 .conclave-post > p { max-width: min(100%, 32rem); padding-top: 0.125rem; }
 .conclave-post > .conclave-alert { font-weight: 600; }
@@ -239,12 +239,12 @@ const POSTS = `
   display: flex; flex-wrap: wrap; gap: 0 0.625rem; align-items: center; width: fit-content; min-height: 1.75rem; padding-block: 0.25rem;
   border-radius: var(--_radius); color: var(--_quiet); font-size: 0.75rem; list-style: none; cursor: pointer;
 }
-/* Only for screen readers. A search or a copy skips generated text, and its alternative, after the slash, needs no layout either. */
+/* Screen readers only. Find and copy skip generated content, and its alt text (after the slash) needs no layout. */
 .conclave-spoken { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 .conclave-spoken::before { content: attr(data-text); content: "." / attr(data-text); }
 .conclave-receipt::-webkit-details-marker { display: none; }
 .conclave-post[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; text-align: end; }
-/* Otherwise a page from right to left tears "7:15 AM" apart. */
+/* Stops a right-to-left page from reordering "7:15 AM". */
 .conclave-time, .conclave-outcome, .conclave-when { unicode-bidi: plaintext; }
 .conclave-time { margin-inline-end: 0.25rem; }
 .conclave-outcome { color: var(--_warning); }
@@ -269,7 +269,7 @@ const POSTS = `
   display: flex; flex-wrap: wrap; gap: 0.375rem 0.75rem; align-items: center; padding: 0.5rem 0.625rem; border: 1px solid var(--_line);
   border-radius: calc(1.5 * var(--_radius)); background: var(--_background); color: var(--_text); font-size: 0.875rem; line-height: 1.35;
 }
-/* A sheet with a cut corner. */
+/* File icon: a page with a clipped corner. */
 .conclave-attachment::before {
   content: ""; flex: none; width: 1.25rem; height: 1.625rem; border-radius: 0.2rem; background: var(--_accent); clip-path: polygon(0 0, 60% 0, 100% 30%, 100% 100%, 0 100%);
 }
@@ -284,7 +284,7 @@ const PICTURES = `
 .conclave-chat .conclave-drawing { position: absolute; inset: 0; width: auto; max-width: 100%; height: auto; max-height: 100%; margin: auto; object-fit: contain; }
 .conclave-chat .conclave-drawing[hidden] { display: none; }
 
-/* The bubble is a picture's frame. A margin of it stays visible on every side, so that a picture cannot fake the end of its post. */
+/* The bubble stays visible on every side of a picture, so that the picture cannot fake the end of its post. */
 .conclave-bubble .conclave-picture {
   position: relative; display: flex; flex-direction: column; gap: 0.5rem; align-items: center; justify-content: center;
   width: 20rem; min-width: 100%; max-width: 100%; aspect-ratio: 4 / 3; max-height: 15rem; margin: 0; overflow: hidden;
@@ -296,13 +296,13 @@ const PICTURES = `
 .conclave-chat :is(.conclave-enlarge, .conclave-thumbnail) { min-height: 0; margin: 0; padding: 0; border: 0; background: none; color: inherit; font: inherit; cursor: zoom-in; }
 .conclave-chat .conclave-enlarge { position: absolute; inset: 0; width: 100%; height: 100%; border-radius: inherit; }
 /*
- * This line keeps a picture in the bubble's colour from passing for a text. It is painted over the picture, and is opaque, so that no
- * picture can cancel it out. It also carries the focus ring.
+ * This border stops a picture in the bubble's colour from passing as text. It is opaque and painted on top, so the
+ * picture cannot hide it. It doubles as the focus ring.
  */
 :is(.conclave-enlarge, .conclave-thumbnail)::after { content: ""; position: absolute; inset: 0; border: 1px solid var(--_edge); border-radius: inherit; }
 :where(.conclave-post[data-mine][data-status="certified"]) .conclave-enlarge::after { border-color: currentColor; }
 :is(.conclave-enlarge, .conclave-thumbnail):focus-visible::after { border: 2px solid var(--_accent); box-shadow: inset 0 0 0 2px var(--_background); }
-/* A name is closer to its own picture than to the next one. */
+/* Keep a file name closer to its own picture than to the next one. */
 .conclave-bubble .conclave-picture + .conclave-attachment {
   flex-wrap: nowrap; width: 0; min-width: calc(100% + 0.5rem); margin: -0.125rem 0 0.25rem; padding: 0; border: 0; background: none; color: inherit; font-size: 0.8125rem;
 }
@@ -339,17 +339,17 @@ const COMPOSER = `
 .conclave-unsent > p { max-height: 2.9em; line-height: 1.45; overflow: hidden; white-space: pre-wrap; }
 .conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }
 .conclave-unsent[data-state="failed"] { border-color: var(--_danger); }
-/* Most posts have a row within milliseconds. Until then the text looks like that row, and no button flashes. */
+/* Most posts reach the timeline within milliseconds, so mimic a timeline row at first and avoid flashing the buttons. */
 .conclave-unsent[data-state="sending"] { animation: conclave-like-row 0s 0.4s backwards; }
 .conclave-unsent[data-state="sending"] > .conclave-buttons { animation: conclave-late 0s 0.4s backwards; }
 @keyframes conclave-like-row { from { gap: 0; width: fit-content; max-width: 32rem; margin-inline-start: auto; padding-inline: 0.875rem; border-radius: calc(2.25 * var(--_radius)); } }
 @keyframes conclave-late { from { width: 0; height: 0; visibility: hidden; } }
 
 .conclave-field { display: flex; align-items: end; flex: none; margin-bottom: 0.75rem; padding: 0.25rem; border: 1px solid var(--_edge); border-radius: calc(3 * var(--_radius)); }
-/* Firefox has :has() only from version 121, so it may only take the outline away. */
+/* Firefox before 121 lacks :has(), so use it only to remove the outline. */
 .conclave-field:focus-within { outline: 2px solid var(--_accent); outline-offset: -1px; }
 .conclave-field:has(button:focus) { outline: 0; }
-/* A phone zooms in on a field with a smaller font. */
+/* Phones zoom in on a field whose font is any smaller. */
 .conclave-chat .conclave-field > textarea {
   flex: 1; min-width: 0; min-height: 0; max-height: min(25dvh, 8.5rem); margin: 0; padding: 0.5rem 0.25rem; border: 0; outline: 0; box-shadow: none;
   background: none; color: inherit; font: inherit; font-size: 1rem; line-height: 1.5; resize: none;

@@ -12,6 +12,10 @@ import { describeError } from "../../rules/util/foreign_error.js";
 /**
  * The translatable strings of {@link Chat} and {@link ConversationList}. A `name` argument is a result of `party`, and
  * `names` is a formatted list of names, such as "Ann and Ben".
+ *
+ * Any release may add, rename or remove keys. TypeScript reports a key that no longer exists.
+ *
+ * @beta
  */
 export interface ChatWords {
   /** Returns the display name of a user or agent. Defaults to its id. Different parties must get different names. */
@@ -320,31 +324,31 @@ export interface ChatWords {
 /** User-facing messages for the error codes that can be explained without the error's own message. */
 const ADVICE: Partial<Record<ErrorCode, string>> = {
   "network-unavailable": "The server cannot be reached. Try again when you are online.",
-  "quota-exceeded": "This browser’s storage is full. The chat goes on when there is room.",
+  "quota-exceeded": "This browser’s storage is full. Free up some space to continue.",
   "too-large": "The file is too large.",
   "newer-schema": "This page is out of date. Reload it.",
-  unauthenticated: "Your login is no longer accepted. Reload the page, and sign in again.",
+  unauthenticated: "Your login is no longer valid. Reload the page and sign in again.",
 };
 
 const DISGUISES: Record<Disguise, string> = {
-  "hidden-text": "This has hidden characters, shown here between ⟨ and ⟩.",
-  "file-name": "A file here was sent under a name that could mislead. Check its ending before you open it.",
-  "look-alike": "This has letters that look like others. Check names and links.",
-  "swapped-numbers": "The numbers here may be shown in another order than they were written.",
-  "wide-gap": "This has a wide empty space. Read it to its end.",
-  "foreign-part": "This has data that another app may show differently.",
-  "false-file": "This has text that only looks like an attached file.",
+  "hidden-text": "This post contains hidden characters, shown between ⟨ and ⟩.",
+  "file-name": "A file was sent with a potentially misleading name. Check its extension before you open it.",
+  "look-alike": "This post contains look-alike characters. Check names and links carefully.",
+  "swapped-numbers": "The numbers in this post may not appear in the order they were written.",
+  "wide-gap": "This post contains a large blank space. Make sure you read to the end.",
+  "foreign-part": "This post contains data that other apps may display differently.",
+  "false-file": "This post contains text that looks like an attached file but is not one.",
 };
 
 function errorText(error: unknown): string {
-  return (error instanceof ConclaveError && ADVICE[error.code]) || `That did not work: ${describeError(error)}`;
+  return (error instanceof ConclaveError && ADVICE[error.code]) || `Something went wrong: ${describeError(error)}`;
 }
 
 function awaitedText(names: string, since: string | undefined, enough: number | undefined): string {
-  const wait = since === undefined ? `Waiting for ${names}.` : `Waiting for ${names} since ${since}.`;
+  const wait = since === undefined ? `Waiting for ${names}.` : `Waiting for ${names} (since ${since}).`;
   if (enough === undefined) return wait;
   // The members that have already signed must still vote, so they need to be online too.
-  return `${wait} ${enough === 1 ? "One of them is" : `${enough} of them are`} enough, if the rest of you are online too.`;
+  return `${wait} Only ${enough === 1 ? "one of them needs" : `${enough} of them need`} to come back, as long as everyone else is online.`;
 }
 
 function markText(mark: PostMark, name: string | undefined): string {
@@ -354,25 +358,26 @@ function markText(mark: PostMark, name: string | undefined): string {
     number === undefined ? otherwise : `#${number}`;
   switch (mark.kind) {
     case "other-posts":
-      return `${saw} other posts than those above, or more than a post can list. This may not be an answer to them.`;
+      return `${saw} posts that differ from the ones shown here, or more posts than can be listed. This may not be a reply to the posts above.`;
     case "missing":
-      return `${saw} a post that is not here. This may not be an answer to those above.`;
+      return `${saw} a post that is not here. This may not be a reply to the posts above.`;
     case "crossed": {
-      const unseen = `${post(mark.first, "every post above")}${mark.first === mark.last ? "" : " and later posts"}`;
-      return `${name ?? "You"} may not have seen ${unseen} when writing.`;
+      const hasSeveral = mark.first !== undefined && mark.first !== mark.last;
+      const unseen = `${post(mark.first, "every post above")}${hasSeveral ? " and later posts" : ""}`;
+      return `${name ?? "You"} may not have seen ${unseen} when writing this.`;
     }
     case "overtaking":
-      return `${isOwn ? "You sent this after" : `${name} may be answering`} ${post(mark.first, "a post")} below.`;
+      return `${isOwn ? "You sent this after" : `${name} may be replying to`} ${post(mark.first, "a post")} below.`;
     case "reordered": {
-      const order = mark.order.includes(undefined) ? "posts in another order" : `#${mark.order.join(" before #")}`;
+      const order = mark.order.includes(undefined) ? "posts in a different order" : `#${mark.order.join(" before #")}`;
       return `${saw} ${order}.`;
     }
     case "unchecked":
       return `This page cannot check which posts ${name ?? "you"} had seen.`;
     case "no-context":
-      return `This may answer ${post(mark.meant, "an earlier post")}, and not the post above.`;
+      return `This may be a reply to ${post(mark.meant, "an earlier post")} rather than the post above.`;
     case "stray-reply":
-      return "This answers a post that is not above it.";
+      return "This is a reply to a post that does not appear above it.";
     case "disguise":
       return DISGUISES[mark.disguise];
   }
@@ -391,7 +396,7 @@ export const CHAT_WORDS: ChatWords = {
   loading: "Loading…",
 
   conversations: "Conversations",
-  noConversations: "No conversations on this device yet. A conversation stays on the device where it began.",
+  noConversations: "No conversations on this device yet. Conversations stay on the device where they started.",
   moreConversations: "Show more",
   invitations: (count) => (count === 1 ? "1 invitation" : `${count} invitations`),
   fromStrangers: "From strangers",
@@ -399,47 +404,48 @@ export const CHAT_WORDS: ChatWords = {
   unread: "unread",
   isInvitation: "Invitation",
   isEnded: "Ended",
-  isNeedingYou: "Post needs you",
-  hasUnsent: "Has unsent post",
-  earlierDevice: "Earlier device",
+  isNeedingYou: "Check back later",
+  hasUnsent: "Unsent post",
+  earlierDevice: "Previous device",
   isRetired: "Retired device:",
   noPosts: "No posts yet",
 
   choose: "Choose a conversation",
   untitled: "Conversation",
   posts: "Posts",
-  postsKeys: "Tab goes to the newest post. The up and down arrows go to the others, and Enter shows who has signed.",
+  postsKeys:
+    "Press Tab to go to the newest post, the up and down arrows to move between posts, and Enter to see who has signed.",
   beginning:
-    "The conversation begins here. A certified post is final: nobody can edit or delete it, and each of you can prove it.",
+    "The conversation starts here. Certified posts cannot be edited or deleted, and each of you can prove what was said.",
   older: "Show older posts",
   firstNew: "New",
-  gap: "Posts here are not shown yet",
+  gap: "Some posts are not shown yet",
   newPosts: (count) => (count === 1 ? "1 new post" : `${count} new posts`),
 
   sending: "Sending",
-  notLeft: "Still on this device",
+  notLeft: "Waiting to be sent",
   sent: "Sent, not certified",
   waitsFor: (names) => `Waiting for ${names}`,
-  waitsThenNeedsYou: (names) => `Waiting for ${names}, then needs you online`,
-  queued: (name) => `Waiting for an earlier post, then needs ${name}`,
-  needsYou: "Needs you online again",
+  waitsThenNeedsYou: (names) => `Waiting for ${names}. You will then need to be online.`,
+  queued: (name) => `Waiting for an earlier post, and then for ${name}`,
+  needsYou: "You will need to be online to finish sending",
   certified: "Certified",
-  failed: "Not certified: it needs a device that is retired",
+  failed: "Not certified: a required device is retired",
   quorum: (needed, members) => `${needed} of ${members} devices must sign`,
   signed: "Signed",
   signedBy: (names) => `Signed by ${names || "nobody yet"}`,
   stored: "Stored",
   storedBy: (names) => `Stored by ${names || "nobody yet"}`,
-  authorsDate: (time) => `author’s date: ${time}`,
+  authorsDate: (time) => `${time} according to the author`,
   number: (number) => `#${number}`,
   inReplyTo: (number) => `In reply to ${number === undefined ? "an uncertified post" : `#${number}`}`,
-  shortened: "Shortened here. Read the whole post.",
+  shortened: "Shortened. Read the full post.",
   signedData: "Signed data",
   signedText: "Signed text",
   replyNotShown: "In reply to a post that is not shown",
   mark: markText,
-  changed: "Another post stood here before. Read this one again.",
-  fromRetired: "This came from a device that is retired or suspended. Somebody else may have written it.",
+  changed: "A different post was shown here earlier. Make sure you read this one.",
+  fromRetired: "This came from a retired or suspended device. Someone else may have written it.",
 
   message: "Message",
   placeholder: "Write a message",
@@ -449,9 +455,9 @@ export const CHAT_WORDS: ChatWords = {
   dropHere: "Drop files to attach them",
   noDrop: "Files cannot be attached here",
   notAttached: (files) => `Not attached: ${files}.`,
-  noFolders: "Choose the files in a folder, or make a ZIP file of it.",
-  fileSizeLimit: (size) => `A file may have up to ${size}.`,
-  fileCountLimit: (count) => `A post may have up to ${count} files.`,
+  noFolders: "To send a folder, zip it or select the files inside it.",
+  fileSizeLimit: (size) => `Each file can be up to ${size}.`,
+  fileCountLimit: (count) => `You can attach up to ${count} files.`,
   tooLong: "This text is too long for one post. Send it in parts, or as a file.",
   notSent: "Not sent.",
   maybeSent: "This may have been sent. Look for it above before you send it again.",
@@ -460,7 +466,7 @@ export const CHAT_WORDS: ChatWords = {
   sentUnchanged: "Photos and videos are sent unchanged, including any location stored in them.",
   pictureSize: (size) => `Picture · ${size}`,
   enlarge: "Enlarge",
-  picture: "A picture can look different at another size.",
+  picture: "Others may see this picture at a different size, which can hide or reveal details.",
   showPicture: "Show picture",
   pictureTooLarge: "This picture is too large to show here.",
   noPicture: "This file cannot be shown as a picture.",
@@ -469,56 +475,56 @@ export const CHAT_WORDS: ChatWords = {
   edit: "Edit",
 
   export: "Export",
-  exporting: "Asking the others to confirm that no post is missing…",
+  exporting: "Asking the others to confirm that no posts are missing…",
   exported:
-    "Anybody can check this file. It has the certified posts, without their attached files, and is not encrypted.",
-  unconfirmed: (names) => `${names} did not confirm that the file has the latest posts.`,
-  noTimestamp: "The server did not date the file.",
-  fingerprint: "The check asks for this server’s fingerprint:",
+    "Anyone can check this file. It contains the certified posts but not their attachments, and it is not encrypted.",
+  unconfirmed: (names) => `${names} did not confirm that the file includes the latest posts.`,
+  noTimestamp: "The server did not timestamp the file.",
+  fingerprint: "To check the file, you need this server’s fingerprint:",
   save: "Save the file",
   check: "Check it",
   close: "Close",
 
-  opening: "Checking your stored posts. You can send in a moment.",
+  opening: "Checking your stored posts. You will be able to send in a moment.",
   offline:
-    "The server cannot be reached, or your login has ended. Posts that are not certified may need this device online again.",
-  paused: "The devices in this conversation are catching up with each other. New posts wait until that is done.",
+    "The server cannot be reached, or your login is no longer valid. Some posts may not be certified until this device is back online.",
+  paused: "The devices in this conversation are catching up with each other. New posts are on hold until they finish.",
   awaited: awaitedText,
   comeBack: (posts) =>
-    `${posts === 1 ? "Your last post needs" : `Your last ${posts} posts need`} you online again to be certified. Keep this page open, or come back later on this device.`,
-  memberFull: (names) => `${names} must allow more posts first.`,
-  elsewhere: "This conversation is on another of your devices. Open it there.",
+    `You will need to be online again for your last ${posts === 1 ? "post" : `${posts} posts`} to be certified. Keep this page open, or come back later on this device.`,
+  memberFull: (names) => `${names} must allow more storage before new posts can go through.`,
+  elsewhere: "This conversation is on one of your other devices. Open it there.",
   ended: "This conversation has ended. Its posts stay on the devices that took part.",
-  foreign: "You cannot read or write in this conversation. The link may be meant for somebody else.",
+  foreign: "You do not have access to this conversation. The link may be meant for someone else.",
   invalidAddress: "There is no such conversation. The link may be incomplete.",
-  unregistered: (names) => `Nobody here is called ${names}, so a post cannot be sent yet. Check the name or the link.`,
+  unregistered: (names) => `${names} could not be found, so posts cannot be sent yet. Check the name or the link.`,
   moved: (names) =>
-    `${names} last used another device, which does not get this conversation. What was sent here cannot be withdrawn, and still arrives if the earlier device is opened.`,
-  beginAgain: "Begin a new conversation",
+    `${names} switched to a different device, which does not have this conversation. Your posts here cannot be withdrawn, and will still be delivered if they go back to the previous device.`,
+  beginAgain: "Start a new conversation",
   membersRetired: (names) =>
-    `This conversation has ended, because ${names} can no longer use the same device. Its posts stay. To go on, begin a new one.`,
+    `This conversation has ended because ${names} can no longer use the device they joined it on. You can still read it, or start a new one.`,
   stopped: (names) =>
-    `Nothing more can be certified here, because ${names} left a post unfinished on a device that is now retired. The others can still read what you write.`,
-  readOnly: "You can read this conversation here, but not write.",
-  retired: "This device is retired. You can read and export its posts, but not write.",
+    `No more posts can be certified here, because a post from ${names} was still pending when their device was retired. The others can still read what you write.`,
+  readOnly: "This conversation is read-only here.",
+  retired: "This device is retired. You can read and export its posts, but you cannot send new ones.",
   changedKey: (names) =>
-    `${names} has shown another key than before. Somebody else may read and write under that name.`,
+    `The key that identifies ${names} has changed. Someone else may be able to read and send posts under that name.`,
   invitation: (name) => `${name} wants to talk.`,
   preview: "Not certified:",
-  newDevice: (name) => `${name} has a new device. Its posts are hidden until you accept it.`,
+  newDevice: (name) => `${name} has a new device. Posts sent from it are hidden until you accept the device.`,
   accept: "Accept",
   block: "Block",
   blocked: "You have blocked this contact on this device.",
   unblock: "Unblock",
-  full: "This conversation has used up its room on this device, so new posts wait.",
+  full: "This conversation has reached its storage limit on this device, so new posts are on hold.",
   allow: "Allow more",
   newer: "There are newer posts.",
-  showNewest: "Show the newest",
+  showNewest: "Show newest posts",
   changedAbove:
-    "Posts above have changed since they were shown. Read them again. Your next post will carry a warning, because it may answer the earlier ones.",
-  buried: "There are older posts that you have not seen. If you write now, your post will say so.",
-  missed: "You have not seen some posts above. If you write now, your post will say so.",
+    "Some posts above have changed, so read them again. Your next post will carry a warning, because it could be a reply to the earlier versions.",
+  buried: "There are older posts that you have not seen. If you post now, others will see that you had not read them.",
+  missed: "You have not seen some of the posts above. If you post now, others will see that you had not read them.",
   markRead: "Mark as read",
-  goToUnseen: "Go to them",
-  belowGap: "Some posts above are not shown yet. If you write now, your post will say that you had not seen them all.",
+  goToUnseen: "Show them",
+  belowGap: "Some posts above are not shown yet. If you post now, others will see that you had not read them all.",
 };

@@ -52,7 +52,7 @@ export function withContext(content: string | Content, context: PostContext): Co
   if (readContext([part]) === undefined)
     throw new ConclaveError(
       "content-invalid",
-      "a context needs `at` in milliseconds and `after` as a post's `hash` or `null`. Its lists hold at most 64 different hashes, and `otherPosts` is `true` or absent",
+      "invalid context: `at` must be in milliseconds, `after` must be a post's `hash` or `null`, its lists can hold at most 64 distinct hashes, and `otherPosts` must be `true` or absent",
     );
   return [...(earlier === undefined ? parts : parts.slice(0, -1)), part];
 }

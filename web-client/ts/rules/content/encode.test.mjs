@@ -34,8 +34,8 @@ describe("the content of a post", () => {
     ["a hole", new Array(2 ** 31), "[0] is not JSON: undefined"],
     ["a named property of an array", "a".match(/a/), ".index is a named property"],
     ["a bigint", 1n, " is not JSON: bigint"],
-    ["a rounded id", JSON.parse('{"order":1917043659912705296}'), ".order is a whole number beyond"],
-    ["the first number that may be rounded", [-(2 ** 53)], "[0] is a whole number beyond"],
+    ["a rounded id", JSON.parse('{"order":1917043659912705296}'), ".order is an integer beyond"],
+    ["the first number that may be rounded", [-(2 ** 53)], "[0] is an integer beyond"],
     ["Infinity", Infinity, " is not JSON: Infinity"],
     ["half a character in a key", { "\ud800": 1 }, '["\\ud800"] is not well-formed'],
     ["a cycle", cycle, ".self contains itself"],
@@ -46,7 +46,7 @@ describe("the content of a post", () => {
           throw new Error("no");
         },
       },
-      ".a can not be read",
+      ".a cannot be read",
     ],
   ]) {
     test(`is refused with the place of ${name}`, () => refuses(data(value), `content[0].value${message}`));

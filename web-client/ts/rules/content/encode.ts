@@ -44,7 +44,7 @@ export function encodeContent(content: unknown): string {
     } catch (cause) {
       throw cause instanceof ConclaveError && cause.code === "content-invalid"
         ? cause
-        : invalid(path, "can not be read", cause);
+        : invalid(path, "cannot be read", cause);
     }
   };
 
@@ -95,7 +95,7 @@ function writeScalar(value: unknown, path: string): string {
   ) {
     // An integer this large is usually an id that was rounded during parsing. Even 2 ** 60, which is exact, would be
     // serialised and signed with the wrong digits.
-    throw invalid(path, `is a whole number beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
+    throw invalid(path, `is an integer beyond 2^53 - 1, so ${value} may be rounded: send it as a string`);
   }
   return JSON.stringify(value);
 }

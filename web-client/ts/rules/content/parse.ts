@@ -25,6 +25,6 @@ export function parseContent(content: string | Content): Content {
   if (isContent(parts)) return parts;
   throw new ConclaveError(
     "content-invalid",
-    'a message has at least one part, and a part is `{ type: "text", text }` or `{ type: "data", value }`',
+    'a message must have at least one part, and each part must be `{ type: "text", text }` or `{ type: "data", value }`',
   );
 }

@@ -26,10 +26,7 @@ function shorten(thumbprint: Uint8Array): string {
  */
 export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   if (globalThis.crypto?.subtle === undefined)
-    throw new ConclaveError(
-      "unimplemented",
-      "there is no Web Crypto here: serve the page over https or from localhost",
-    );
+    throw new ConclaveError("unimplemented", "Web Crypto is unavailable: serve the page over HTTPS or from localhost");
   return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
 }
 
@@ -67,7 +64,6 @@ export async function parseExpectedKey(given: Ed25519Jwk | string): Promise<{ fi
   const thumbprint = /^urn:ietf:params:oauth:jwk-thumbprint:sha-256:([\w-]{43})$/.exec(text)?.[1];
   if (thumbprint !== undefined) return { fingerprint: shorten(fromBase64url(thumbprint)) };
   const key = parseJwk(text);
-  if (key === undefined)
-    throw invalidOptions("the key is not a JWK, a thumbprint URI, or a fingerprint of 32 characters");
+  if (key === undefined) throw invalidOptions("the key must be a JWK, a thumbprint URI or a 32-character fingerprint");
   return { fingerprint: await fingerprintOf(key), key };
 }

@@ -38,5 +38,5 @@ export function encodeRegistryKey(key: string | Ed25519Jwk | undefined): string 
   if (/^urn:ietf:params:oauth:jwk-thumbprint:sha-256:[\w-]{43}$/.test(text)) return text;
   const json = keyJson(parseJwk(typeof key === "string" ? text : (keyJson(key) ?? "")));
   if (json !== undefined) return json;
-  throw invalidOptions("`registryKey` is not a key, a thumbprint URI or a fingerprint of 32 digits");
+  throw invalidOptions("`registryKey` must be a key, a thumbprint URI or a 32-character fingerprint");
 }

@@ -50,11 +50,11 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
     case "conversation":
       return ["debug", `conversation ${event.state}`, { conversation, reason: event.detail }];
     case "invitation":
-      return event.isWaiting ? ["info", "invitation waits", { conversation, from: event.from }] : undefined;
+      return event.isWaiting ? ["info", "invitation pending", { conversation, from: event.from }] : undefined;
     case "quota":
       return event.usedUpBy === null ? undefined : ["warn", "quota used up", { conversation, by: event.usedUpBy }];
     case "member-full":
-      return event.isFull ? ["warn", "member has no room", { conversation, member: event.member }] : undefined;
+      return event.isFull ? ["warn", "member out of quota", { conversation, member: event.member }] : undefined;
     case "key-change":
       return ["warn", "name has a second key", { agent: event.address }];
     case "push":

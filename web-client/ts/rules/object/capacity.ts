@@ -34,7 +34,7 @@ export const reportDueAt = (bytes: number, reportedAt: number): number =>
 export function fillingUp(bytes: number): ConclaveError {
   return new ConclaveError(
     "quota-exceeded",
-    `the object has ${(bytes / 1e9).toFixed(1)} GB, and takes no new values from ${NEARLY_FULL_BYTES / 1e9} GB: ` +
+    `the object holds ${(bytes / 1e9).toFixed(1)} GB and stops accepting new values at ${NEARLY_FULL_BYTES / 1e9} GB: ` +
       "deploy a successor with `formerly`, which frees this agent's store",
   );
 }

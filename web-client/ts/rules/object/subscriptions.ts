@@ -44,10 +44,10 @@ export const isReportDue = (shortage: Shortage, reported: Shortage | undefined):
   reported === undefined || (shortage.isLive && (!reported.isLive || shortage.at >= reported.at + DAY_MS));
 
 export function shortageError({ isLive }: Shortage): ConclaveError {
-  const losers = isLive ? `conversations that were used in the last ${LIVE_DAYS} days` : "the quietest conversations";
+  const losers = isLive ? `conversations used in the last ${LIVE_DAYS} days` : "the least active conversations";
   return new ConclaveError(
     "resource-exhausted",
-    `the deployment takes no more push subscriptions of this agent, so ${losers} have none, and their next post can wait for a day: ask the operator to raise CONCLAVE_MAX_PUSH_TOPICS`,
+    `the deployment accepts no more push subscriptions from this agent, so ${losers} have none, and their next post may be delayed by a day: ask the operator to raise CONCLAVE_MAX_PUSH_TOPICS`,
     { retryable: true },
   );
 }

@@ -24,7 +24,7 @@ const HIDDEN = "[hidden]";
  * @type {readonly (readonly [RegExp, string])[]}
  */
 const ADVICE = [
-  [/Proxy response \(407|proxy authentication/i, "The proxy wants a login: put it into the address in HTTPS_PROXY"],
+  [/Proxy response \(407|proxy authentication/i, "The proxy requires a login: add it to the URL in HTTPS_PROXY"],
   [/Proxy response|tunnel/i, "The proxy refused the connection: check HTTPS_PROXY and NO_PROXY"],
   [
     /CERT_HAS_EXPIRED|CERT_NOT_YET_VALID|certificate.*expired/i,
@@ -33,17 +33,17 @@ const ADVICE = [
   [/CERT_ALTNAME|NotValidForName|not valid for name/i, "Use a host name that the certificate lists"],
   [
     /SELF_SIGNED|UNABLE_TO_VERIFY|UNABLE_TO_GET_ISSUER|UnknownIssuer|invalid peer certificate/,
-    "If you trust the certificate's authority, name its file in NODE_EXTRA_CA_CERTS (in Deno: DENO_CERT)",
+    "If you trust the certificate authority, set NODE_EXTRA_CA_CERTS (in Deno: DENO_CERT) to its certificate file",
   ],
-  [/wrong.version.number|packet.length.too.long|InvalidContentType/i, "This port has no TLS: try http://"],
-  [/ECONNREFUSED|Connection ?Refused/i, "Nothing listens there: start the server, or check the host and the port"],
+  [/wrong.version.number|packet.length.too.long|InvalidContentType/i, "This port does not use TLS: try http://"],
+  [/ECONNREFUSED|Connection ?Refused/i, "Nothing is listening there: start the server, or check the host and port"],
   [/ENOTFOUND|EAI_AGAIN|dns error/, "Check the host name, and this computer's network"],
   [/ETIMEDOUT|CONNECT_TIMEOUT|ENETUNREACH|EHOSTUNREACH/, "Check the address, the network and any firewall"],
   [/ECONNRESET|UND_ERR_SOCKET/, "The other side closed the connection: check http:// or https://, and any proxy"],
-  [/ bad port$/, "`fetch` never connects to this port: serve on another one"],
+  [/ bad port$/, "`fetch` blocks this port: serve on another one"],
   [
     / (Failed to fetch|Load failed|NetworkError when attempting to fetch resource\.)$/,
-    "The browser's console has the reason: the network, the certificate, CORS, or `connect-src` in the page's policy",
+    "See the browser's console for the cause: the network, the certificate, CORS, or `connect-src` in the page's policy",
   ],
 ];
 

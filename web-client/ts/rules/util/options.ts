@@ -32,10 +32,11 @@ export function optionCheck<Options>(names: OptionNames<Options>, toError = inva
   const known = Object.keys(names);
   return (options) => {
     if (options === undefined) return;
-    if (tagOf(options) !== "Object") throw toError(`the options must be an object with some of: ${known.join(", ")}`);
+    if (tagOf(options) !== "Object")
+      throw toError(`the options must be an object; valid keys are: ${known.join(", ")}`);
     for (const [name, value] of Object.entries(options as object)) {
       if (value === undefined) continue;
-      if (!known.includes(name)) throw toError(`there is no option \`${name}\`; ${suggest(name, known)}`);
+      if (!known.includes(name)) throw toError(`unknown option \`${name}\`; ${suggest(name, known)}`);
       if (name === "signal" && value !== null && typeof (value as Partial<AbortSignal>).aborted !== "boolean")
         throw toError("`signal` is not an AbortSignal");
     }

@@ -21,6 +21,5 @@ export const isWellFormed = (text: string): boolean => !LONE_SURROGATE.test(text
  */
 export function checkWellFormed(text: string, what: string): void {
   const index = text.search(LONE_SURROGATE);
-  if (index >= 0)
-    throw invalidOptions(`${what} is not well-formed Unicode: it has half of a surrogate pair at index ${index}`);
+  if (index >= 0) throw invalidOptions(`${what} is not well-formed Unicode: it has a lone surrogate at index ${index}`);
 }

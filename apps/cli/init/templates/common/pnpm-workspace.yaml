@@ -1,4 +1,4 @@
-# Only pnpm reads this file. It installs nothing until you have decided about each package's install script.
+# Only pnpm reads this file. It refuses to install until each package's install script is explicitly allowed or denied.
 packages: []
 allowBuilds:
   esbuild: true

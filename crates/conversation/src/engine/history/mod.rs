@@ -76,7 +76,7 @@ pub enum HistoryError {
     #[error("the conversation has no such certified post")]
     UnknownPost,
     /// The snapshot belongs to a different history.
-    #[error("the continuation is not of this history")]
+    #[error("the continuation belongs to another history")]
     ForeignSnapshot,
 }
 
@@ -193,19 +193,22 @@ impl HistoryPlan {
         // The membership descriptor need not be verified again, because its bytes equal those of the verified
         // copy in memory.
         let Some(conversation) = conversation else {
-            return Err(corrupt(&stored, "it is not the membership the conversation has"));
+            return Err(corrupt(
+                &stored,
+                "it does not match the conversation's membership",
+            ));
         };
         require(
             &state,
             state.membership_hash == stored.membership_hash,
-            "the membership is another",
+            "membership hash mismatch",
         )?;
         require(
             &state,
             state
                 .records()
                 .is_some_and(|records| records >= self.snapshot.end.records),
-            "the head lies before records that are certified",
+            "the head is behind the certified records",
         )?;
         let mut items = Vec::new();
         for item in &self.items {

@@ -203,10 +203,10 @@ pub enum ConversationStatus {
 pub enum RecoveryReason {
     /// The Router may have dropped unread messages, or other members have certified records that are missing
     /// locally.
-    #[error("the conversation's history is not complete here")]
+    #[error("the conversation's local history is incomplete")]
     HistoryMissing,
     /// The conversation is not anchored to the current Router instance, so it must re-anchor.
-    #[error("the conversation is anchored to {anchored} while the Router is {current}")]
+    #[error("the conversation is anchored to {anchored}, but the Router is {current}")]
     RouterInstanceChanged {
         /// The Router instance that the conversation is anchored to.
         anchored: RouterInstanceId,

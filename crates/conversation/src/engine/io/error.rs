@@ -15,7 +15,7 @@ pub enum SendError {
     #[error("the local agent is not a member")]
     NotAMember,
     /// The conversation's stored membership differs from the one resolved for this send.
-    #[error("the conversation has another membership than the resolved one")]
+    #[error("the stored membership differs from the resolved one")]
     MembershipDiffers,
     /// The host has blocked the recipient, or a member of a group conversation that has not started yet.
     #[error("the agent {agent_id} is blocked")]
@@ -25,27 +25,27 @@ pub enum SendError {
     },
     /// The host has [forgotten](super::Input::Forget) (permanently deleted) the conversation. If the post was
     /// stored before that, the other member may have received it.
-    #[error("the conversation with this agent was forgotten, and can never go on")]
+    #[error("the conversation with this agent was forgotten and cannot be resumed")]
     Forgotten,
     /// The Router could not be reached before the timeout.
-    #[error("the Router was not reached")]
+    #[error("the Router is unreachable")]
     NetworkUnavailable,
     /// The post's intent is stored, but the Router is not accepting its envelopes. The post will be sent
     /// later, even after a restart, so sending it again would create a duplicate.
-    #[error("the post {post_id} is recorded and goes out when the Router is reached")]
+    #[error("the post {post_id} is stored and will be sent once the Router is reachable")]
     DeliveryPending {
         /// The id of the pending post.
         post_id: PostId,
     },
     /// The local agent already has a post with this id, but with different content or in a different
     /// conversation.
-    #[error("the post {post_id} exists with another content or address")]
+    #[error("the post {post_id} already exists with different content or a different address")]
     PostDiffers {
         /// The id of the conflicting post.
         post_id: PostId,
     },
     /// The conversation already has a post with this idempotency key, but with different content.
-    #[error("the key belongs to the post {post_id}, which has another content")]
+    #[error("the key is already used by the post {post_id}, which has different content")]
     KeyTaken {
         /// The id of the existing post.
         post_id: PostId,
@@ -55,7 +55,7 @@ pub enum SendError {
     TooManyUnfinished,
     /// The proposal cannot be sealed (encrypted to the members), because a member's key is not a valid curve
     /// point.
-    #[error("the message cannot be sealed to every member")]
+    #[error("the message cannot be encrypted to every member")]
     NotSealable,
     /// A lazy engine rejected the stored rows of the conversation, or of the direct conversation with one of
     /// its members.
@@ -78,7 +78,7 @@ pub enum AcknowledgeError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Fatal {
     /// The Router's response to a publish violates its contract. The envelope stays pending.
-    #[error("the Router broke its contract on {outbound_id}: {what}")]
+    #[error("the Router violated the protocol for {outbound_id}: {what}")]
     RouterContract {
         /// The id of the affected outbound envelope.
         outbound_id: MessageId,
@@ -86,7 +86,7 @@ pub enum Fatal {
         what: RouterFault,
     },
     /// A value that this engine signed or stored failed verification.
-    #[error("a value of our own does not verify: {0}")]
+    #[error("a local value failed verification: {0}")]
     OwnValue(String),
     /// A lazy engine cannot read its store, or has rejected a row that it cannot run without.
     #[error(transparent)]
@@ -94,7 +94,8 @@ pub enum Fatal {
     /// Another endpoint is using the agent's key. The step's transition persists this, so that the store
     /// cannot be opened again.
     #[error(
-        "this agent's key signed a post that this store does not have: a copy of the store is in use elsewhere, or this store is an old copy. It must not sign again"
+        "this agent's key signed a post that is missing from this store: either a copy of the store is in \
+         use elsewhere, or this store is an old copy. It must not sign again"
     )]
     KeyUsedElsewhere,
 }
@@ -103,19 +104,19 @@ pub enum Fatal {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RouterFault {
     /// The accepted digest does not match the bytes sent.
-    #[error("it accepted other bytes")]
+    #[error("it accepted different bytes")]
     OtherDigest,
     /// An unexpected Router instance accepted the message.
     #[error("another instance accepted it")]
     OtherInstance,
     /// The Router responded to an `initial` send with "retry identity unknown".
-    #[error("it has no retry identity for an initial")]
+    #[error("it reported an unknown retry identity for an initial send")]
     IdentityUnknownToInitial,
     /// The Router reported a conflict for a `retry` of exactly the stored bytes.
-    #[error("it holds other bytes under this id")]
+    #[error("it holds different bytes under this id")]
     ConflictToRetry,
     /// The Router rejected the message as invalid.
-    #[error("it refuses the message")]
+    #[error("it rejected the message as invalid")]
     MessageInvalid,
 }
 

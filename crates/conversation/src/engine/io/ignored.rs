@@ -10,21 +10,21 @@ use crate::verification::VerificationError;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Ignored {
     /// This feed position was already read.
-    #[error("the feed was read past this position")]
+    #[error("this feed position was already read")]
     AlreadyRead,
     /// The envelope came from a feed reader that the engine has already stopped.
-    #[error("the feed is not read, or is read again from its cursor")]
+    #[error("the feed's reader was stopped or restarted")]
     NotReading,
     /// The envelope cannot be decrypted, or its content is malformed.
     #[error(transparent)]
     Envelope(#[from] FramingError),
     /// The envelope reuses the nonce of an envelope that was already decrypted. It was dropped without being
     /// decrypted, so it may be either a duplicate or junk.
-    #[error("an envelope with this nonce was opened")]
+    #[error("this nonce was already seen")]
     KnownNonce,
     /// The message was already received in another envelope, because its sender retried or a member replayed
     /// it.
-    #[error("the message was read in another envelope")]
+    #[error("the message already arrived in another envelope")]
     KnownMessage,
     /// A topic signature, or a notice that a member's storage quota is full, was not signed by the member it
     /// claims to come from.
@@ -37,7 +37,7 @@ pub enum Ignored {
     #[error("the conversation is unknown")]
     UnknownConversation,
     /// The conversation is recovering and does not accept this message.
-    #[error("the conversation is not recovered")]
+    #[error("the conversation is still recovering")]
     NotRecovered,
     /// The outer message's sender, recipients, signature, seal or plaintext is invalid.
     #[error(transparent)]
@@ -50,11 +50,11 @@ pub enum Ignored {
     ForeignNotice,
     /// The message was handled, but its post differs in content from the earlier post notice. The notice is
     /// discarded.
-    #[error("the post differs from its notice, and replaces it")]
+    #[error("the post differs from its notice and replaces it")]
     FalseNotice,
     /// The post notice was dropped because its author is blocked, has exhausted its quota, or has too many
     /// open notices. The post will appear when it is proposed.
-    #[error("the store has no room for the notice")]
+    #[error("the notice exceeds a limit or its author is blocked")]
     NoticeDropped,
     /// The value in the packet failed verification.
     #[error(transparent)]
@@ -66,7 +66,7 @@ pub enum Ignored {
     #[error(transparent)]
     WrongSubject(#[from] WrongSubject),
     /// A member's key cannot be used for sealing (encrypting messages to that member).
-    #[error("a member's key is none that bodies can be sealed to")]
+    #[error("a member's key cannot be used for encryption")]
     NotSealable,
     /// The value does not directly extend the conversation's head under the current anchor.
     #[error("it does not extend the head under the current anchor")]
@@ -78,17 +78,17 @@ pub enum Ignored {
     #[error("the locked action is staged")]
     LockedAndStaged,
     /// The post is already certified, with the same or different content.
-    #[error("the post exists already")]
+    #[error("the post already exists")]
     PostExists,
     /// A post attributed to the local agent has no stored intent, and there is no proof that the agent's key
     /// signed it.
-    #[error("the post is in our name and not ours")]
+    #[error("the post is attributed to this agent but is unknown to it")]
     NotOurPost,
     /// The value is already known.
-    #[error("it is known already")]
+    #[error("it is a duplicate")]
     Duplicate,
     /// This signer's statement is already stored with different signed bytes.
-    #[error("another copy of the statement is kept")]
+    #[error("a different copy of the statement is stored")]
     DifferentCopy,
     /// The signature or vote refers to an action or record that is not in memory.
     #[error("its action or record is not in memory")]
@@ -97,47 +97,47 @@ pub enum Ignored {
     #[error("the vote's record is not staged")]
     NotStaged,
     /// A catch-up response, vote or completed re-anchor arrived for a conversation that is not recovering.
-    #[error("the conversation does not recover")]
+    #[error("the conversation is not recovering")]
     NotRecovering,
     /// A re-anchor vote arrived, but the conversation is already anchored to the current Router instance.
-    #[error("the conversation does not re-anchor")]
+    #[error("the conversation is not re-anchoring")]
     NotReanchoring,
     /// The member exceeded the rate limit for repeated catch-up requests, or for requests to sign the head.
-    #[error("the member repeats itself too often")]
+    #[error("the member repeated a request too often")]
     RepeatedTooOften,
     /// The response does not match the pending catch-up request, or a message about signed heads is addressed
     /// to another member.
-    #[error("this was not asked")]
+    #[error("this was not requested")]
     NotAsked,
     /// The catch-up request was sent by the local agent itself.
-    #[error("the question is our own")]
+    #[error("the request is this agent's own")]
     OwnRequest,
     /// The member has exhausted its byte budget for catch-up responses. Its request for the furthest position
     /// will be served when the budget allows.
-    #[error("the member's budget for answers is used up")]
+    #[error("the member's response budget is used up")]
     AnswerPostponed,
     /// Too many catch-up responses to this member are still waiting to be sent.
-    #[error("too many answers to the member are on their way")]
+    #[error("too many responses to the member are pending")]
     TooManyAnswers,
     /// The local agent has voted to re-anchor, so it no longer stages or votes for records under the old
     /// anchor.
-    #[error("a re-anchor away from the anchor is staged")]
+    #[error("a re-anchor from this anchor is staged")]
     CandidateStaged,
     /// The post does not fit in the strangers' storage quota, or the host must admit it first. The message is
     /// read again once it can be accepted.
-    #[error("the store has no room for the post")]
+    #[error("the post exceeds the quota or awaits admission")]
     NoRoom,
     /// The invitation comes from a blocked agent, or includes one.
     #[error("a member is blocked")]
     Blocked,
     /// The invitation is to a forgotten (permanently deleted) conversation.
-    #[error("the conversation is forgotten")]
+    #[error("the conversation was forgotten")]
     Forgotten,
     /// The invitation failed verification.
     #[error(transparent)]
     InvalidInvitation(#[from] InvitationError),
     /// The invitation contains no new information about its conversation.
-    #[error("the invitation's conversation is known")]
+    #[error("the invitation's conversation is already known")]
     InvitationKnown,
 }
 

@@ -129,7 +129,7 @@ impl VerifiedRows {
         require(
             summary,
             summary.unfinished == posts.len() as u64,
-            "it counts other posts than are there",
+            "its post count is wrong",
         )?;
         let mut new_pages = Vec::new();
         if !ids.is_empty() {
@@ -138,7 +138,7 @@ impl VerifiedRows {
             conversations.insert(id, loading.finish(&rows, posts, local, &mut trust)?);
         }
         if summary.records != conversations.get(&id).map(Conversation::records) {
-            return Err(corrupt(summary, "it counts other records than are there").into());
+            return Err(corrupt(summary, "its record count is wrong").into());
         }
         let watched = load_watched(row, &mut conversations, local, &trust)?;
         let mut pending = Vec::new();

@@ -204,7 +204,7 @@ impl Engine {
                 require(
                     &page,
                     page.records.iter().all(is_known),
-                    "it lacked a post when it was loaded",
+                    "a post was missing when it was loaded",
                 )?;
             }
             Ok(())

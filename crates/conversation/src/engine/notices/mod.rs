@@ -52,7 +52,7 @@ impl Notices {
                 .get(&id)
                 .ok_or_else(|| corrupt(&row, "the conversation is not stored"))?;
             if notices.is_open(&id, row.author_agent_id, row.post_id) {
-                return Err(corrupt(&row, "the post has another notice"));
+                return Err(corrupt(&row, "duplicate notice for the post"));
             }
             let notice = Notice::load(&row, conversation, shared)?;
             if notice.is_due() {

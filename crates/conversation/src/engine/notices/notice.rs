@@ -74,7 +74,7 @@ impl Notice {
         let post_id = row.post_id;
         let membership = conversation.membership();
         let is_open = conversation.ordinal_of(author, post_id).is_none();
-        require(row, is_open, "the post is certified")?;
+        require(row, is_open, "the post is already certified")?;
         let state = match (&row.canonical_intent, row.outbound_sequence) {
             (None, number) if author == shared.local_id() => {
                 let is_bound = conversation.unfinished_post(post_id).is_some();
@@ -92,7 +92,7 @@ impl Notice {
                     .map_err(|error| corrupt(row, error))?;
                 verify_intent(&post, membership).map_err(|error| corrupt(row, error))?;
                 let is_named = (post.author_agent_id, post.post_id) == (author, post_id);
-                require(row, is_named, "the text is of another post")?;
+                require(row, is_named, "the text belongs to another post")?;
                 State::Received {
                     post: Box::new(post),
                     is_passed_over: row.is_passed_over,

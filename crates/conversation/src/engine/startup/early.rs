@@ -155,7 +155,13 @@ impl EarlyReader {
     /// Fails on the first row that is missing or invalid.
     pub fn read(&mut self, plan: &EarlyPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
         let id = plan.conversation_id;
-        let unknown = || Corruption::at(MembershipRow::TABLE, &Key::of(id), "the plan is of another store");
+        let unknown = || {
+            Corruption::at(
+                MembershipRow::TABLE,
+                &Key::of(id),
+                "the plan is for another store",
+            )
+        };
         let (membership, state) = self.conversations.get(&id).ok_or_else(unknown)?;
         let records = state.records().unwrap_or_default();
         let mut trust = Trust::new(&self.local, &mut self.memory);
@@ -165,13 +171,13 @@ impl EarlyReader {
             let row: CertifiedRecordRow = rows.required(&CertifiedRecordRow::key_of(id, ordinal))?;
             let record = load_certified(rows, ordinal, &row.record_hash, membership, &mut trust)?;
             let extends = previous.is_none() || record.record().position().record_hash == previous;
-            require(&row, extends, "the record does not extend the one before")?;
+            require(&row, extends, "the record does not extend the previous one")?;
             previous = Some(row.record_hash);
             let is_head = previous == state.head_record_hash;
             require(
                 state,
                 is_head == (ordinal + 1 == records),
-                "the head is not the chain's end",
+                "the head is not the last record",
             )?;
             items.push(record.to_value().into());
         }

@@ -97,7 +97,7 @@ impl<'a> Startup<'a> {
     /// envelope's version is no longer live, or a row belongs to no conversation.
     pub fn begin(local: Local, rows: &'a Snapshot) -> Result<Self, OpenError> {
         if local.key.public_key() != local.card.public_key() {
-            return Err(OpenError::Identity("the key is not the card's"));
+            return Err(OpenError::Identity("the key does not match the card"));
         }
         let identity = IdentityBindingRow {
             agent_id: local.card.agent_id(),
@@ -112,7 +112,7 @@ impl<'a> Startup<'a> {
             }
             Some(_) => {}
             None if !states.is_empty() => {
-                return Err(OpenError::Identity("the store holds conversations of no agent"));
+                return Err(OpenError::Identity("the store has conversations but no identity"));
             }
             None => {}
         }

@@ -23,7 +23,7 @@ pub fn admit_outbox(rows: &Snapshot, live: &WireVersions) -> Result<(), OpenErro
         require(
             &row,
             row.wire_version == message.version(),
-            "the version is not the envelope's",
+            "the version does not match the envelope",
         )?;
         if !live.contains(message.version()) {
             return Err(OpenError::OutboxTooOld {
@@ -69,13 +69,13 @@ pub(crate) fn load_pending(
     require(
         row,
         row.outbound_id == message.message_id(),
-        "the id is not the envelope's",
+        "the id does not match the envelope",
     )?;
     let recipients = conversation.membership().agent_ids();
     require(
         row,
         message.recipients() == recipients,
-        "the recipients are not the members",
+        "the recipients do not match the members",
     )?;
     let verified = message
         .verify(&local.card, &local.live)
@@ -112,7 +112,7 @@ pub(super) fn load_numbers(rows: &Snapshot, completions: &Completions) -> Result
     let complete = |sequence: Sequence, count: u64| -> Result<u64, Corruption> {
         let next = next_number(rows, sequence)?;
         if count != next {
-            let problem = "it counts more or fewer rows than are there";
+            let problem = "it does not match the number of rows";
             return Err(Corruption::at(Table::Sequences, &sequence.key(), problem));
         }
         Ok(next)

@@ -26,7 +26,7 @@ pub(crate) fn load_watched(
     require(
         &row,
         membership.contains(&row.beginner_agent_id),
-        "the beginner is not a member",
+        "the initiator is not a member",
     )?;
     let has_lock = conversation
         .as_ref()

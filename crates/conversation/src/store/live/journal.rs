@@ -60,7 +60,7 @@ impl Journal {
         exists: fn(&Snapshot, &Write) -> bool,
     ) -> Result<Self, Corruption> {
         let corrupt = |name: &str, problem: &str| Corruption::at(Table::Journal, &Key::of(name), problem);
-        let commits = commits_in(tables).ok_or_else(|| corrupt(COMMITS, "it is no number"))?;
+        let commits = commits_in(tables).ok_or_else(|| corrupt(COMMITS, "it is not a number"))?;
         tables.remove(Table::Journal, &Key::of(COMMITS));
         let text = tables
             .remove(Table::Journal, &Key::of(CHANGES))

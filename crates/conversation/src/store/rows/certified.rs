@@ -178,7 +178,7 @@ pub(super) fn chain_position(table: Table, key: &Key) -> Result<(ConversationId,
         [KeyPart::Text(id), KeyPart::Number(number)] => id.parse().ok().zip(Some(*number)),
         _ => None,
     };
-    position.ok_or_else(|| Corruption::at(table, key, "the key is no position in a chain"))
+    position.ok_or_else(|| Corruption::at(table, key, "the key is not a chain position"))
 }
 
 pub(super) fn put_field(bytes: &mut Vec<u8>, kind: u8, field: &[u8]) {

@@ -13,7 +13,7 @@ pub struct SendKey(String);
 
 /// The error returned when a string is empty or too long to be a [`SendKey`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a key has 1 to {SEND_KEY_BYTES_MAX} bytes, not {0}")]
+#[error("a key must be 1 to {SEND_KEY_BYTES_MAX} bytes, not {0}")]
 pub struct SendKeyError(usize);
 
 impl SendKey {

@@ -41,7 +41,7 @@ impl RetireKey {
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
-        let mut identity = identity.ok_or(Refusal::InvalidInput("the store is bound to no identity"))?;
+        let mut identity = identity.ok_or(Refusal::InvalidInput("the store has no identity"))?;
         if std::mem::replace(&mut identity.key_used_elsewhere, true) {
             return Ok(Decision::existing());
         }
@@ -83,21 +83,17 @@ impl Foundation {
     /// Returns the writes that store the foundation, or none if it is already stored.
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Vec<Write>, Refusal> {
         if !self.anchor.is_genesis() || self.anchor.conversation_id != self.membership.conversation_id {
-            return Err(Refusal::InvalidInput(
-                "a foundation is one membership and its genesis anchor",
-            ));
+            return Err(Refusal::InvalidInput("a foundation needs its own genesis anchor"));
         }
         if is_forgotten(reads, self.membership.conversation_id)? {
-            return Err(Refusal::Conflict("the conversation is forgotten"));
+            return Err(Refusal::Conflict("the conversation was forgotten"));
         }
         match reads.get::<MembershipRow>(&self.membership.key())? {
             None => Ok(vec![self.membership.put(), self.anchor.put(), self.state().put()]),
-            Some(existing) if existing != self.membership => {
-                Err(Refusal::Conflict("the conversation has another membership"))
-            }
+            Some(existing) if existing != self.membership => Err(Refusal::Conflict("membership mismatch")),
             Some(_) => match reads.get::<AnchorRow>(&self.anchor.key())? {
                 Some(existing) if existing == self.anchor => Ok(Vec::new()),
-                _ => Err(Refusal::Conflict("the conversation began with another anchor")),
+                _ => Err(Refusal::Conflict("genesis anchor mismatch")),
             },
         }
     }
@@ -127,13 +123,13 @@ impl BindPostIntent {
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         let identity = reads.get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?;
         if identity.is_none_or(|identity| identity.agent_id != self.intent.author_agent_id) {
-            return Err(Refusal::InvalidInput(
-                "a post intent is bound by its author alone",
-            ));
+            return Err(Refusal::InvalidInput("only its author can bind a post intent"));
         }
         let mut writes = match &self.foundation {
             Some(foundation) if foundation.membership.conversation_id != self.intent.conversation_id => {
-                return Err(Refusal::InvalidInput("the foundation is of another conversation"));
+                return Err(Refusal::InvalidInput(
+                    "the foundation is for another conversation",
+                ));
             }
             Some(foundation) => foundation.decide(reads)?,
             None => Vec::new(),
@@ -147,7 +143,7 @@ impl BindPostIntent {
         match membership_hash {
             None => return Err(Refusal::InvalidInput("the conversation has no foundation")),
             Some(hash) if hash != self.intent.membership_hash => {
-                return Err(Refusal::Conflict("the conversation has another membership"));
+                return Err(Refusal::Conflict("membership mismatch"));
             }
             Some(_) => {}
         }

@@ -50,7 +50,7 @@ impl MergeEvidence {
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         require_state(reads, self.evidence.conversation_id)?;
         if self.evidence.evidence_kind != self.evidence.subject_id.kind() {
-            return Err(Refusal::InvalidInput("the subject is of another kind"));
+            return Err(Refusal::InvalidInput("the subject is of the wrong kind"));
         }
         match self.evidence.subject_id {
             SubjectId::Action(action_hash) => self.require_lock(reads, action_hash)?,
@@ -60,7 +60,7 @@ impl MergeEvidence {
         put_once(
             reads,
             &self.evidence,
-            "the signer made this statement with other bytes",
+            "a different copy of the statement is stored",
         )
     }
 
@@ -88,7 +88,7 @@ impl MergeEvidence {
             return Err(Refusal::InvalidInput("the vote's record is not staged"));
         };
         if record.previous_record_hash != self.previous_record_hash {
-            return Err(Refusal::InvalidInput("the vote's record has another predecessor"));
+            return Err(Refusal::InvalidInput("the vote's predecessor does not match"));
         }
         if is_local(reads, self.evidence.evidence_key)? {
             self.require_lock(reads, record.action_hash)?;
@@ -138,20 +138,18 @@ impl AddLateEvidence {
         let row = reads.get::<CertifiedRecordRow>(&self.key())?;
         let Some(mut row) = row.filter(|row| row.record_hash == self.record_hash) else {
             return Err(Refusal::InvalidInput(
-                "the statement's record is not certified there",
+                "the statement's record is not certified at that position",
             ));
         };
         let existing = match self.kind {
             EvidenceKind::Action => &mut row.packed.signatures,
             EvidenceKind::Durability => &mut row.packed.votes,
-            EvidenceKind::Reanchor => return Err(Refusal::InvalidInput("the subject is of another kind")),
+            EvidenceKind::Reanchor => return Err(Refusal::InvalidInput("the subject is of the wrong kind")),
         };
         match existing.binary_search_by_key(&self.statement.member, |existing| existing.member) {
             Ok(index) if existing[index] == self.statement => return Ok(Decision::existing()),
             Ok(_) => {
-                return Err(Refusal::Conflict(
-                    "the signer made this statement with other bytes",
-                ));
+                return Err(Refusal::Conflict("a different copy of the statement is stored"));
             }
             Err(index) => existing.insert(index, self.statement.clone()),
         }
@@ -181,7 +179,7 @@ pub(super) fn require_no_candidate_away(
     };
     if candidates.iter().any(away) {
         return Err(Refusal::Conflict(
-            "a re-anchor away from the record's anchor is staged",
+            "a re-anchor from the record's anchor is staged",
         ));
     }
     Ok(())

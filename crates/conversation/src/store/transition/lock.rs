@@ -7,7 +7,7 @@ use crate::values::{ActionHash, RecordHash};
 
 fn require_consistent(lock: &ProposalLockRow) -> Result<(), Refusal> {
     if lock.predecessor_key != ProposalLockRow::predecessor_key(lock.previous_record_hash) {
-        return Err(Refusal::InvalidInput("a lock's key is its predecessor"));
+        return Err(Refusal::InvalidInput("a lock's key must be its predecessor"));
     }
     Ok(())
 }
@@ -16,7 +16,7 @@ fn require_consistent(lock: &ProposalLockRow) -> Result<(), Refusal> {
 /// certification, so only this check prevents a second lock at the same predecessor.
 fn require_at_head(reads: &ReadSet, lock: &ProposalLockRow) -> Result<(), Refusal> {
     if require_state(reads, lock.conversation_id)?.head_record_hash != lock.previous_record_hash {
-        return Err(Refusal::Conflict("the conversation has another head"));
+        return Err(Refusal::Conflict("head mismatch"));
     }
     Ok(())
 }
@@ -66,7 +66,7 @@ impl LockGenesis {
             || self.lock.conversation_id != self.foundation.membership.conversation_id
         {
             return Err(Refusal::InvalidInput(
-                "a GENESIS has no predecessor and one conversation",
+                "a GENESIS lock has a predecessor or the wrong conversation",
             ));
         }
         let mut writes = self.foundation.decide(reads)?;
@@ -121,13 +121,13 @@ impl SupersedeLock {
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         require_consistent(&self.lock)?;
         if self.lock.previous_record_hash.is_none() {
-            return Err(Refusal::InvalidInput("a GENESIS lock is never superseded"));
+            return Err(Refusal::InvalidInput("a GENESIS lock cannot be superseded"));
         }
         let names_the_action = |row: &EvidenceRow| {
             row.conversation_id == self.lock.conversation_id && row.is_about(self.lock.action_hash)
         };
         if self.certificate.is_empty() || !self.certificate.iter().all(names_the_action) {
-            return Err(Refusal::InvalidInput("the certificate is of another action"));
+            return Err(Refusal::InvalidInput("the certificate is for another action"));
         }
         let Some(existing) = reads.get::<ProposalLockRow>(&self.lock.key())? else {
             return Err(Refusal::InvalidInput("there is no lock to supersede"));

@@ -176,7 +176,7 @@ fn take_number(reads: &ReadSet, sequence: Sequence, number: u64) -> Result<Write
         .get::<SequenceRow>(&sequence.key())?
         .map_or(0, |row| row.next);
     if next != number {
-        return Err(Refusal::Conflict("a sequence stands at another number"));
+        return Err(Refusal::Conflict("unexpected sequence number"));
     }
     Ok(SequenceRow {
         name: sequence.name().to_owned(),

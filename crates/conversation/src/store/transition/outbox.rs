@@ -11,7 +11,7 @@ use crate::values::{ConversationId, RecordHash};
 
 fn decide_enqueue(outbound: &OutboundRow, reads: &ReadSet) -> Result<Decision, Refusal> {
     if outbound.attempted {
-        return Err(Refusal::InvalidInput("a new envelope was never attempted"));
+        return Err(Refusal::InvalidInput("a new envelope is marked as attempted"));
     }
     require_state(reads, outbound.conversation_id)?;
     match reads.get::<OutboundRow>(&outbound.key())? {
@@ -72,7 +72,7 @@ impl AttachObligation {
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         let Some(obligation) = reads.get::<ObligationRow>(&self.obligation_key())? else {
-            return Err(Refusal::InvalidInput("nothing is owed for this record"));
+            return Err(Refusal::InvalidInput("this record has no obligation"));
         };
         match &obligation.outbound_id {
             Some(id) if *id == self.outbound.outbound_id => return Ok(Decision::existing()),
@@ -193,18 +193,18 @@ impl DiscardOutbound {
         let mut writes = Vec::new();
         for row in &self.outbound {
             if reads.get::<OutboundRow>(&row.key())?.as_ref() != Some(row) {
-                return Err(Refusal::Conflict("an envelope of the set is not as stored"));
+                return Err(Refusal::Conflict("an envelope differs from the stored one"));
             }
             writes.push(row.delete());
         }
         for obligation in &self.obligations {
             if reads.get::<ObligationRow>(&obligation.key())?.as_ref() != Some(obligation) {
-                return Err(Refusal::Conflict("an obligation of the set is not as stored"));
+                return Err(Refusal::Conflict("an obligation differs from the stored one"));
             }
             let served = |row: &OutboundRow| Some(row.outbound_id) == obligation.outbound_id;
             if !self.outbound.iter().any(served) {
                 return Err(Refusal::InvalidInput(
-                    "an obligation of the set is served by another envelope",
+                    "an obligation is served by an envelope outside the set",
                 ));
             }
             writes.push(

@@ -44,9 +44,7 @@ impl StageReanchor {
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         let candidate = &self.candidate;
         if candidate.canonical_completed_reanchor.is_some() {
-            return Err(Refusal::InvalidInput(
-                "a candidate is not completed before it is voted for",
-            ));
+            return Err(Refusal::InvalidInput("a new candidate is already completed"));
         }
         let of_scope = candidates(reads, candidate)?
             .into_iter()
@@ -137,7 +135,7 @@ impl LeaveAnchor {
         let state = require_selected(reads, reanchor)?;
         require_lock(reads, reanchor, released.as_ref())?;
         if anchor.position != anchors.len() as u64 {
-            return Err(Refusal::Conflict("the anchor has another index"));
+            return Err(Refusal::Conflict("anchor index mismatch"));
         }
         let left = candidates(reads, reanchor)?;
         let same = |existing: &ReanchorRow| {
@@ -230,11 +228,11 @@ impl RestartEmpty {
             |row: &AnchorRow| row.conversation_id == self.membership.conversation_id && row.is_genesis();
         if !genesis(&self.anchor) || !genesis(&self.expected) {
             return Err(Refusal::InvalidInput(
-                "an empty conversation has a genesis anchor",
+                "an empty conversation needs a genesis anchor",
             ));
         }
         if reads.get::<MembershipRow>(&self.membership.key())?.as_ref() != Some(&self.membership) {
-            return Err(Refusal::Conflict("the conversation has another membership"));
+            return Err(Refusal::Conflict("membership mismatch"));
         }
         let state = require_state(reads, self.membership.conversation_id)?;
         if state.head_record_hash.is_some() || state.head_ordinal != -1 {
@@ -245,7 +243,7 @@ impl RestartEmpty {
             return Ok(Decision::existing());
         }
         if anchors != [self.expected.clone()] || state.current_anchor_hash != self.expected.anchor_hash {
-            return Err(Refusal::Conflict("the conversation began with another anchor"));
+            return Err(Refusal::Conflict("genesis anchor mismatch"));
         }
         let mut writes: Vec<Write> = Vec::new();
         for table in EMPTIED {
@@ -295,10 +293,10 @@ fn candidates(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Vec<ReanchorRow
 fn require_selected(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<ConversationStateRow, Refusal> {
     let state = require_state(reads, reanchor.conversation_id)?;
     if state.current_anchor_hash != reanchor.previous_anchor_hash {
-        return Err(Refusal::Conflict("the conversation has another anchor"));
+        return Err(Refusal::Conflict("anchor mismatch"));
     }
     if state.head_record_hash != Some(reanchor.selected_record_hash) {
-        return Err(Refusal::Conflict("the conversation has another head"));
+        return Err(Refusal::Conflict("head mismatch"));
     }
     Ok(state)
 }

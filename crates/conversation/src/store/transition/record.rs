@@ -36,11 +36,11 @@ impl StageRecord {
             && self.obligation.record_hash == self.record.record_hash
             && self.obligation.outbound_id.is_none();
         if !owed {
-            return Err(Refusal::InvalidInput("the obligation is of another record"));
+            return Err(Refusal::InvalidInput("the obligation is for another record"));
         }
         match reads.get::<StagedRecordRow>(&self.record.key())? {
             Some(existing) if existing == self.record => return Ok(Decision::existing()),
-            Some(_) => return Err(Refusal::Conflict("the record is staged with another content")),
+            Some(_) => return Err(Refusal::Conflict("a different version of the record is staged")),
             None => {}
         }
         require_position(reads, &self.record)?;
@@ -114,16 +114,16 @@ impl CertifyRecord {
         }
         let local = reads
             .get::<IdentityBindingRow>(&IdentityBindingRow::singleton_key())?
-            .ok_or(Refusal::InvalidInput("the store is bound to no identity"))?
+            .ok_or(Refusal::InvalidInput("the store has no identity"))?
             .agent_id;
         require_extends_head(&state, record)?;
         if ordinal != state.head_ordinal.checked_add(1) {
-            return Err(Refusal::Conflict("the chain's next position is another one"));
+            return Err(Refusal::Conflict("the record is not next in the chain"));
         }
         require_lock(reads, record)?;
         match reads.get::<StagedRecordRow>(&record.key())? {
             Some(existing) if existing != *record => {
-                return Err(Refusal::Conflict("the record is staged with another content"));
+                return Err(Refusal::Conflict("a different version of the record is staged"));
             }
             None if !self.received_whole => return Err(Refusal::InvalidInput("the record is not staged")),
             _ => {}
@@ -167,7 +167,7 @@ impl CertifyRecord {
                 && (row.is_about(record.action_hash) || row.is_about(record.record_hash))
         };
         if !self.evidence.iter().all(is_about_it) {
-            return Err(Refusal::InvalidInput("the evidence is of another record"));
+            return Err(Refusal::InvalidInput("the evidence is for another record"));
         }
         for (kind, packed) in [
             (EvidenceKind::Action, &self.packed.signatures),
@@ -180,7 +180,7 @@ impl CertifyRecord {
                 .count();
             if count == 0 || count != packed.len() {
                 return Err(Refusal::InvalidInput(
-                    "a certified record has both certificates, whole",
+                    "a certified record needs both complete certificates",
                 ));
             }
         }
@@ -188,7 +188,7 @@ impl CertifyRecord {
         for prefix in self.evidence_prefixes() {
             for existing in reads.below::<EvidenceRow>(&prefix)? {
                 if !self.evidence.contains(&existing) {
-                    return Err(Refusal::Conflict("the certificates lack a stored statement"));
+                    return Err(Refusal::Conflict("the certificates omit a stored statement"));
                 }
                 writes.push(existing.delete());
             }
@@ -200,12 +200,12 @@ impl CertifyRecord {
     /// delivery counter.
     fn complete(&self, reads: &ReadSet, is_local: bool) -> Result<(Origin, Write), Refusal> {
         match self.completion {
-            Completion::LocalPost if !is_local => Err(Refusal::InvalidInput("a remote post is delivered")),
+            Completion::LocalPost if !is_local => Err(Refusal::InvalidInput("remote post without delivery")),
             Completion::Delivery(_) if is_local => Err(Refusal::InvalidInput(
-                "a local post is not delivered to its author",
+                "a local post cannot be delivered to its author",
             )),
             Completion::Delivery(delivery) if delivery.acknowledged => {
-                Err(Refusal::InvalidInput("a new delivery is not acknowledged"))
+                Err(Refusal::InvalidInput("a new delivery is already acknowledged"))
             }
             Completion::LocalPost => {
                 let Some(intent) = reads.get::<PostIntentRow>(&intent_key(&self.record))? else {
@@ -315,13 +315,13 @@ fn require_position(reads: &ReadSet, record: &StagedRecordRow) -> Result<(), Ref
 
 fn require_extends_head(state: &ConversationStateRow, record: &StagedRecordRow) -> Result<(), Refusal> {
     if state.membership_hash != record.membership_hash {
-        return Err(Refusal::Conflict("the conversation has another membership"));
+        return Err(Refusal::Conflict("membership mismatch"));
     }
     if state.current_anchor_hash != record.anchor_hash {
-        return Err(Refusal::Conflict("the conversation has another anchor"));
+        return Err(Refusal::Conflict("anchor mismatch"));
     }
     if state.head_record_hash != record.previous_record_hash {
-        return Err(Refusal::Conflict("the conversation has another head"));
+        return Err(Refusal::Conflict("head mismatch"));
     }
     Ok(())
 }

@@ -46,7 +46,7 @@ impl KeepSummary {
         let table = Table::Summaries;
         let key = SummaryRow::key_of(self.conversation_id);
         if reads.get::<SummaryRow>(&key)?.as_ref() != self.before.as_deref() {
-            return Err(Refusal::Conflict("the conversation has another summary"));
+            return Err(Refusal::Conflict("summary mismatch"));
         }
         let mut writes = vec![
             self.after

@@ -98,7 +98,7 @@ impl DeleteRecords {
         let tombstone = reads.get::<TombstoneRow>(&TombstoneRow::key_of(id))?;
         let mut tombstone = tombstone.ok_or(Refusal::InvalidInput("the conversation is not forgotten"))?;
         if reads.get(&self.deletion.key())? != Some(self.deletion) {
-            return Err(Refusal::Conflict("other records are left to delete"));
+            return Err(Refusal::Conflict("deletion progress mismatch"));
         }
         let table = Table::RecordPages;
         let key = RecordPageRow::key_of(id, self.page());

@@ -24,7 +24,7 @@ impl AdvanceCursor {
                 if existing.router_instance_id == self.cursor.router_instance_id
                     && existing.position > self.cursor.position =>
             {
-                Err(Refusal::Conflict("the feed was read further"))
+                Err(Refusal::Conflict("the cursor cannot move backwards"))
             }
             _ => Ok(Decision::applied(vec![self.cursor.put()])),
         }
@@ -55,7 +55,7 @@ impl WatchConversation {
             Some(stored) => {
                 let keeps_secret = stored.secret.is_none() || stored.secret == row.secret;
                 if stored.has_signed && !(row.has_signed && keeps_secret) {
-                    return Err(Refusal::Conflict("the secret is final after a signature"));
+                    return Err(Refusal::Conflict("the secret cannot change after signing"));
                 }
             }
         }
@@ -87,7 +87,7 @@ impl UnwatchConversation {
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
         if reads.get::<MembershipRow>(&self.key())?.is_some() {
-            return Err(Refusal::Conflict("the conversation is stored"));
+            return Err(Refusal::Conflict("the conversation is already stored"));
         }
         Ok(match reads.get::<WatchedConversationRow>(&self.key())? {
             Some(row) => Decision::applied(vec![row.delete(), delete_cursor(&row)]),

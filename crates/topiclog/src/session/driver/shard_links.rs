@@ -60,7 +60,7 @@ impl<P: Platform> ShardLinks<P> {
             match select(answer, pin!(platform.delay(deadline_ms))).await {
                 Either::Left((Ok(answer), _)) => Ok(answer.into()),
                 Either::Left((Err(_), _)) => Err(CallError::OutcomeUnknown {
-                    reason: "the connection to the shard has ended".to_owned(),
+                    reason: "the connection to the shard was closed".to_owned(),
                 }),
                 Either::Right(_) => Err(CallError::DeadlineExceeded { deadline_ms }),
             }

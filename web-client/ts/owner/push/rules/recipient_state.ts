@@ -49,7 +49,7 @@ interface Problem {
 
 export const TARGET_GONE: Problem = {
   code: "target-gone",
-  message: "the deployment has dropped this target: it was dead, or not renewed in time",
+  message: "the deployment dropped this push target: it was no longer valid, or was not renewed in time",
 };
 
 /** The persisted state of a push recipient, stored as JSON. */

@@ -14,8 +14,8 @@ export function ModelSetup() {
     <details className="note setup" open>
       <summary>The assistant has no language model yet</summary>
       <p>
-        Add the settings of any OpenAI-compatible API to <code>.dev.vars</code>, and restart the app. For Ollama, run{" "}
-        <code>ollama pull llama3.2</code>, and add:
+        Add the settings for any OpenAI-compatible API to <code>.dev.vars</code> and restart the app. For Ollama, run{" "}
+        <code>ollama pull llama3.2</code> and add:
       </p>
       <pre>{"MODEL_URL=http://127.0.0.1:11434/v1\nMODEL_NAME=llama3.2"}</pre>
       <p>

@@ -104,7 +104,7 @@ export class Assistant extends AgentObject<Env> {
       if (pictures.size === 0) return ask(pictures);
       return ask(pictures, 0).catch((error) => {
         if (!mayRefusePictures(error)) throw error;
-        console.warn(`Asking the model again without pictures, because it answered: ${error.message}`);
+        console.warn(`Retrying without pictures after the model returned an error: ${error.message}`);
         return ask(new Map());
       });
     });
@@ -138,5 +138,5 @@ function replyOf({ text, ending }: Draft): Reply {
   if (ending === "superseded") return undefined;
   if (ending === "stopped") return `${text}\n\n[Stopped]`.trim();
   if (ending === "cut-off") return `${text}\n\n[This answer was cut off]`.trim();
-  return text.trim() || "Sorry, the model gave no usable answer. Please try again.";
+  return text.trim() || "Sorry, the model did not give a usable answer. Please try again.";
 }

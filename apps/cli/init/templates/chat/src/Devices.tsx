@@ -25,7 +25,7 @@ export function Devices() {
               <Action
                 run={() =>
                   confirm(
-                    "That device can then never sign again, so its conversations end. While it stays open, it may still read new posts. If it is lost, also end its login. Retire it?",
+                    "Retire that device? It will never be able to sign again, so its conversations will end. It may still read new posts while it stays open. If it is lost, revoke its login as well.",
                   ) && retire(agent)
                 }
               >

@@ -14,7 +14,7 @@ export function NewConversation() {
 
   async function writeToAssistant() {
     const response = await fetch("/api/assistant", { method: "POST" });
-    if (!response.ok) throw new Error("The assistant is unavailable for now. Try again later.");
+    if (!response.ok) throw new Error("The assistant is currently unavailable. Try again later.");
     await selectWith([await response.json()]);
   }
 
@@ -23,7 +23,7 @@ export function NewConversation() {
   const writeToPerson = useAction(async () => {
     await selectWith([`user:${email.toLowerCase()}`]).catch((error) => {
       const hasNoDevice = error instanceof ConclaveError && error.code === "unknown-agent";
-      throw hasNoDevice ? new Error(`${email} has no device that can take part. Ask them to open this app.`) : error;
+      throw hasNoDevice ? new Error(`${email} has no usable device. Ask them to open this app.`) : error;
     });
     setEmail("");
   });

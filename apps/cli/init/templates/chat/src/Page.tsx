@@ -17,7 +17,7 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
   const endpoint = useEndpoint();
 
   const askAndReset = () =>
-    confirm("Delete all conversations on this device for good? Export those that you need first.") && reset();
+    confirm("Permanently delete all conversations on this device? Export any that you need first.") && reset();
 
   /**
    * Disables push before signing out, so that the next person to use this browser does not get this user's
@@ -47,7 +47,7 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
 
       {status === "failed" && (
         <div role="alert" className="row">
-          {messageOf(error, "This page keeps trying.")} <Action run={retry}>Try again</Action>
+          {messageOf(error, "This page will keep trying.")} <Action run={retry}>Try again</Action>
           {isBeyondRepair(error) && <Action run={askAndReset}>Delete this device's history and start again</Action>}
         </div>
       )}

@@ -13,7 +13,7 @@ export function SignIn() {
           <input name="email" type="email" defaultValue="dana@example.org" autoComplete="email" required />
         </label>
         <button className="primary">Sign in</button>
-        <p className="note">This login is a stand-in. It believes any address, so it runs only on your machine.</p>
+        <p className="note">This stand-in login accepts any email address, so it only runs on your machine.</p>
       </form>
     </main>
   );

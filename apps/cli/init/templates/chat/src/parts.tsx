@@ -10,7 +10,7 @@ import { type ComponentProps, useEffect, useState } from "react";
  */
 export function messageOf(error: unknown, advice = "Try again later."): string {
   if (error instanceof ConclaveError && ["network-unavailable", "unavailable"].includes(error.code))
-    return `The service is unavailable for now. ${advice}`;
+    return `The service is currently unavailable. ${advice}`;
   if (error instanceof ConclaveError && error.code === "unauthenticated") return CHAT_WORDS.error(error);
   return error instanceof Error ? error.message : String(error);
 }

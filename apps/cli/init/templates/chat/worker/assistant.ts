@@ -19,7 +19,7 @@ export class Assistant extends AgentObject<Env> {
     const item = /^order (.{1,100})$/i.exec(text)?.[1];
     if (item) return this.#orders.propose(from, item, message);
     // A typed "yes" or "no" does not identify a proposal, so it cannot answer one.
-    if (/^(yes|no)\b/i.test(text)) return "That changes nothing. To answer a question, press a button on its card.";
+    if (/^(yes|no)\b/i.test(text)) return "A typed reply does not count. To answer, press a button on the card.";
 
     const words = text.match(/\S+/g)?.length ?? 0;
     return `We have both signed and stored your ${words === 1 ? "word" : `${words} words`}. Try "order a pizza".`;

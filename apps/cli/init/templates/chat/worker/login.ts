@@ -8,8 +8,8 @@ import { env } from "cloudflare:workers";
 // startup, so this login cannot be deployed by accident.
 if (env.STAND_IN_LOGIN !== "local") {
   throw new Error(
-    "The stand-in login lets anybody sign in as anybody. To deploy, replace worker/login.ts. " +
-      "To run on your own machine, put STAND_IN_LOGIN=local into .dev.vars.",
+    "The stand-in login lets anyone sign in as any user. To deploy, replace worker/login.ts. " +
+      "To run locally, add STAND_IN_LOGIN=local to .dev.vars.",
   );
 }
 
@@ -44,7 +44,7 @@ export async function routeLogin(request: Request): Promise<Response | null> {
       return Response.json(await authenticate(request));
     case "POST /api/login": {
       const email = new URLSearchParams(await request.text()).get("email")?.toLowerCase() ?? "";
-      return EMAIL.test(email) ? goHome(email, 30 * 86_400) : new Response("That is no address.", { status: 400 });
+      return EMAIL.test(email) ? goHome(email, 30 * 86_400) : new Response("Invalid email address.", { status: 400 });
     }
     case "POST /api/logout":
       return goHome("", 0);

@@ -9,7 +9,7 @@ const OPEN_MS = 86_400_000;
 
 const ORDERED = "I have ordered it, and kept the proof that you said yes.";
 const NOT_OPEN =
-  "That question is not open for you, so I have done nothing. You can answer only your latest one, once, within a day.";
+  "That question is not open to you, so I have done nothing. You have one day to answer your latest question, and can answer it only once.";
 
 /** A proposal that a user has not answered yet. */
 interface Question {

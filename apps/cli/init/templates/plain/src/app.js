@@ -27,7 +27,7 @@ async function open() {
     // `onReadable` lets the page show the stored posts while the store is still being verified.
     return await Endpoint.open({ url: "/conclave", name, credential, onReadable: chat });
   } catch (error) {
-    const key = error.code === "unauthenticated" && prompt("This deployment needs a key:");
+    const key = error.code === "unauthenticated" && prompt("This deployment requires an access key:");
     if (!key) throw error;
     localStorage.setItem("key", key.trim());
     return open();
@@ -138,7 +138,7 @@ async function save(talk) {
 function showProblem({ code, name: kind, message }) {
   const advice = {
     "unknown-agent": `Open ${to}'s window first.`,
-    "network-unavailable": "The service is unavailable for now. Try again later.",
+    "network-unavailable": "The service is currently unavailable. Try again later.",
   };
   showText(advice[code] ?? `${code ?? kind}: ${message}`, code);
 }

@@ -7,15 +7,16 @@ import { textBlocks } from "@conclave/client";
  * The text for each kind of mark. What an author had seen is only their own claim, so none of these states it as fact.
  */
 const MARKS = {
-  "other-posts": "The sender reports having seen other posts than those above, or more than a post can list.",
-  missing: "The sender reports having seen a post that is not here.",
-  crossed: "The sender may not have seen every post above.",
-  overtaking: "This may answer a post below.",
-  reordered: "The sender reports having seen posts in another order.",
+  "other-posts":
+    "The sender reports having seen posts that differ from the ones shown here, or more posts than can be listed. This may not be a reply to the posts above.",
+  missing: "The sender reports having seen a post that is not here. This may not be a reply to the posts above.",
+  crossed: "The sender may not have seen every post above when writing this.",
+  overtaking: "The sender may be replying to a post below.",
+  reordered: "The sender reports having seen posts in a different order.",
   unchecked: "This page cannot check which posts the sender had seen.",
-  "no-context": "This may answer an earlier post than the one above.",
-  "stray-reply": "This answers a post that is not above it.",
-  disguise: "This has characters or parts that could mislead. Read it with care.",
+  "no-context": "This may be a reply to an earlier post rather than the post above.",
+  "stray-reply": "This is a reply to a post that does not appear above it.",
+  disguise: "This post contains characters or data that could be misleading. Read it carefully.",
 };
 
 /** The marks that are shown as plain notes rather than highlighted, because they are common in honest conversations. */
@@ -45,7 +46,7 @@ function part({ kind, text }) {
 function quote(quotation) {
   if (quotation === "not-shown") return make("small", "", "In reply to a post that is not shown");
   const { number, author, text, isShortened } = quotation;
-  const title = `In reply to ${number ? `#${number}` : "a post"} of ${nameOf(author)}${isShortened ? ", shortened here" : ""}`;
+  const title = `In reply to ${number ? `#${number}` : "an uncertified post"} by ${nameOf(author)}${isShortened ? " (shortened)" : ""}`;
   return make("blockquote", "", make("small", "", title), part({ kind: "quoted", text }));
 }
 
@@ -56,7 +57,7 @@ function quote(quotation) {
 function waitLine({ mine, author, receivedAt, at }, members) {
   const awaited = members.filter(({ isAwaited }) => isAwaited).map(({ agent }) => nameOf(agent));
   const others = awaited.length > 0 ? `Waiting for ${awaited.join(", ")}. ` : "";
-  const own = `${others}This needs you online again. Keep this page open, or come back later.`;
+  const own = `${others}You will need to be online again for this post to be certified. Keep this page open, or come back later on this device.`;
   const line = make("small", "wait", mine ? own : `Waiting for ${nameOf(author)} to be online again.`);
   line.style.animationDelay = `${Math.min((receivedAt ?? at ?? 0) - Date.now(), 0)}ms`;
   return line;
@@ -69,7 +70,7 @@ function waitLine({ mine, author, receivedAt, at }, members) {
 export function postItem(row, isChanged, members = []) {
   const { author, mine, receivedAt, at, status, entry } = row;
   // `receivedAt` is the server's timestamp, whereas `at` is whatever date the sender claimed.
-  const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : ", by the sender's word"}`;
+  const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : " according to the sender"}`;
   const state = status === "certified" ? status : `${status}, not final`;
   return make(
     "li",
@@ -78,8 +79,9 @@ export function postItem(row, isChanged, members = []) {
     row.quotation && quote(row.quotation),
     ...row.parts.map(part),
     ...row.marks.map(({ kind }) => make(NOTES.includes(kind) ? "small" : "mark", kind, MARKS[kind] ?? kind)),
-    isChanged && make("mark", "changed", "Another post stood here before. Read this one again."),
-    row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
+    isChanged && make("mark", "changed", "A different post was shown here earlier. Make sure you read this one."),
+    row.isRetired &&
+      make("mark", "retired", "This came from a retired or suspended device. Someone else may have written it."),
     make(
       "small",
       "receipt",
@@ -96,9 +98,14 @@ export function postItem(row, isChanged, members = []) {
  * It is shown next to the message field, because the row concerned may be far above.
  */
 export function warningOf({ changedRows, gap, unregistered }, hasUnseen) {
-  if (unregistered.length > 0) return `There is no ${unregistered[0]} yet. Check the name, or open its window first.`;
-  if (changedRows.length > 0) return "Posts above have changed. Read them again. Your next post will be marked.";
-  if (!gap) return hasUnseen ? "Scroll through the new posts before you write, or your post will be marked." : "";
+  if (unregistered.length > 0)
+    return `${unregistered[0]} could not be found. Check the name, or open its window first.`;
+  if (changedRows.length > 0)
+    return "Some posts above have changed, so read them again. Your next post will carry a warning.";
+  if (!gap)
+    return hasUnseen
+      ? "Scroll through the new posts before you post, or others will see that you had not read them."
+      : "";
   const advice = gap === "unread" ? "Press “Show older posts” at the top" : "Wait for them";
-  return `Some posts above are not shown. ${advice} before you write, or your post will be marked.`;
+  return `Some posts above are not shown yet. ${advice} before you post, or others will see that you had not read them all.`;
 }

@@ -142,7 +142,7 @@ fn read_due(source: &dyn Source, id: ConversationId) -> Result<(Due, SummaryRow)
     let summary: Option<SummaryRow> = source
         .read(&[Read::Row(Table::Summaries, key.clone())])?
         .row(&key)?;
-    let problem = "the due queue names a conversation that is not due";
+    let problem = "the due queue lists a conversation that is not due";
     summary
         .and_then(|summary| Some((summary.due?, summary)))
         .ok_or_else(|| Corruption::at(Table::Summaries, &key, problem).into())

@@ -1,11 +1,10 @@
 //! The conversation cache of a lazy engine: decides which conversations are in memory. Start at
 //! `ConversationCache`.
 //!
-//! It has only the bookkeeping. The conversations themselves are in the engine's other parts. There are two
+//! The cache only does the bookkeeping, and other parts of the engine hold the conversations. There are two
 //! ways to load one:
 //!
-//! - **On demand,** when an input names it. This never waits, and may exceed the cache's capacity for a
-//!   while.
+//! - **On demand,** when an input refers to it. This never waits, and may temporarily exceed the capacity.
 //! - **On schedule,** when it is due. A periodic *tick* gives the free slots to due conversations, and the
 //!   next tick loads them.
 //!

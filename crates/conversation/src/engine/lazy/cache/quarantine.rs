@@ -1,17 +1,17 @@
 //! Keeps a conversation that crashes the process, for example by exhausting its memory, from causing a crash
 //! loop.
 //!
-//! Each scheduled load is first counted in the store as a *try*, and the count is cleared once the
-//! conversation has run for a while. A conversation with several uncleared tries is a *suspect*. After too
-//! many, or if its rows are corrupt, it is *quarantined*: it is not scheduled again for a day.
+//! Each scheduled load attempt is first counted in the store (`Due::tries`), and the count is cleared once the conversation has run for
+//! a while. A conversation with several uncleared attempts is a *suspect*. After too many, or if its rows are corrupt, it is
+//! *quarantined*: it is not scheduled again for a day.
 
 use crate::engine::io::timing::DAY_MS;
 use crate::store::rows::Due;
 
-/// The number of tries after which a conversation is a suspect.
+/// The number of load attempts after which a conversation is suspected of crashing the process.
 const TRUSTED_TRIES_MAX: u32 = 2;
 
-/// The number of tries after which a conversation is quarantined.
+/// The number of load attempts after which a conversation is quarantined.
 const TRIES_MAX: u32 = 5;
 
 /// What to do with a conversation that is due and has been given a slot.
@@ -35,7 +35,7 @@ impl SuspectGate {
         SuspectGate { is_occupied }
     }
 
-    /// Decides whether to load a conversation. `tries` includes the one that is about to start.
+    /// Decides whether to load a conversation. `tries` includes the attempt that is about to start.
     pub(super) fn judge(&mut self, tries: u32) -> Verdict {
         if tries > TRIES_MAX {
             Verdict::Quarantine
@@ -50,12 +50,12 @@ impl SuspectGate {
     }
 }
 
-/// Returns whether a conversation with this many tries may be the cause of the recent crashes.
+/// Returns whether a conversation with this many load attempts may be the cause of the recent crashes.
 pub(super) fn is_suspect(tries: u32) -> bool {
     tries > TRUSTED_TRIES_MAX
 }
 
-/// Returns the schedule of a conversation that is quarantined now: it gets one more try in a day.
+/// Returns the schedule of a conversation that is quarantined now: it gets one more attempt in a day.
 pub(super) fn due_after(now_ms: u64) -> Due {
     Due {
         at_ms: now_ms + DAY_MS,

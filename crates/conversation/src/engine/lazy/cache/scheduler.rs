@@ -1,7 +1,6 @@
 //! Decides when the cache's next *tick* runs, and tracks the conversations that ticks load.
 //!
-//! A scheduled load takes two ticks. The first chooses the conversation and commits its try, and the second
-//! loads it. The try therefore counts even if the load crashes the process.
+//! A scheduled load takes two ticks. The first chooses the conversation and commits a load attempt, and the second loads it. The attempt therefore counts even if the load crashes the process.
 
 use crate::engine::io::{StepBuilder, TimerId};
 use crate::values::ConversationId;

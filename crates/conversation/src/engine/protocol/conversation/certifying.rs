@@ -25,7 +25,7 @@ impl Conversation {
                 Due::Certify => {
                     return match locked.certified(self.chain.current_anchor(), &self.membership) {
                         Some(certified) => self.certify(certified, false, shared, builder),
-                        None => shared.fail_own_value("a complete record does not assemble"),
+                        None => shared.fail_own_value("failed to assemble a complete record"),
                     };
                 }
             }
@@ -97,7 +97,7 @@ impl Conversation {
         };
         let anchor = self.chain.anchor(staged.record().anchor_hash());
         let Some(copy) = anchor.and_then(|anchor| staged.action_certified(anchor, &self.membership)) else {
-            return shared.fail_own_value("a staged record does not assemble");
+            return shared.fail_own_value("failed to assemble a staged record");
         };
         let packet: DirectPacket = copy.to_value().into();
         let epoch = Epoch::of_post(staged.ordinal().unwrap_or(self.chain.records()));
@@ -114,7 +114,7 @@ impl Conversation {
         builder: &mut StepBuilder<'_>,
     ) {
         let Some((completion, delivery)) = self.completion(&certified, shared, builder) else {
-            return shared.fail_own_value("a certified record has no projection");
+            return shared.fail_own_value("a certified record yields no message");
         };
         let Some(action) = self.voting.release() else {
             return;
@@ -260,7 +260,7 @@ impl Conversation {
         let locked = self.voting.locked_mut().ok_or(Ignored::NoSubject)?;
         locked.add_certificate(votes);
         let Some(certified) = locked.certified(self.chain.current_anchor(), &self.membership) else {
-            shared.fail_own_value("a verified record does not assemble");
+            shared.fail_own_value("failed to assemble a verified record");
             return Ok(());
         };
         for vote in certified.votes().iter() {

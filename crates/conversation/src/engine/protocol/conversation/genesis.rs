@@ -105,7 +105,7 @@ impl Conversation {
         let body = self.membership.genesis_anchor(instance);
         let verified = VerifiedRouterAnchor::verify(body.into(), &self.membership, &mut shared.memory);
         let Ok(anchor) = verified else {
-            return shared.fail_own_value("an own genesis anchor does not verify");
+            return shared.fail_own_value("the local genesis anchor does not verify");
         };
         self.found_again(anchor, builder);
         self.end_run(shared, builder);

@@ -103,7 +103,7 @@ impl Conversation {
             return false;
         };
         let Some(action) = action_at_head(post, &self.chain, &self.membership) else {
-            shared.fail_own_value("an empty conversation without a genesis anchor");
+            shared.fail_own_value("an empty conversation has no genesis anchor");
             return false;
         };
         let action_hash = action.hash();
@@ -140,7 +140,7 @@ impl Conversation {
         };
         let anchor = self.chain.anchor(head.record().anchor_hash());
         let Some(record) = anchor.and_then(|anchor| head.certified(anchor, &self.membership)) else {
-            return shared.fail_own_value("the head does not assemble");
+            return shared.fail_own_value("failed to assemble the head");
         };
         let packet: DirectPacket = record.to_value().into();
         shared.enqueue(&self.membership, packet.into(), epoch, builder);

@@ -226,7 +226,7 @@ impl Conversation {
             return;
         };
         let Some(completed) = VerifiedCompletedReanchor::assemble(body, votes, &self.membership) else {
-            return shared.fail_own_value("a complete re-anchor does not assemble");
+            return shared.fail_own_value("failed to assemble a complete re-anchor");
         };
         self.leave_anchor(completed, false, builder);
         self.relay(shared, builder);

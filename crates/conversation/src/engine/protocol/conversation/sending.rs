@@ -77,7 +77,7 @@ impl Conversation {
     pub(crate) fn announce(&self, post_id: PostId, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         match self.unfinished_post(post_id) {
             Some(post) => shared.enqueue_notice(&self.membership, post, builder),
-            None => shared.fail_own_value("a notice without its post"),
+            None => shared.fail_own_value("a notice's post is missing"),
         }
     }
 }

@@ -59,14 +59,14 @@ impl Completions {
                 let is_unique = key
                     .clone()
                     .is_none_or(|key| intents.add_keyed(key, KeyedPost { post_id, version }));
-                return require(row, is_unique, "another post of the conversation has its key");
+                return require(row, is_unique, "its key is already used by another post");
             }
             Origin::Remote(state) => state,
         };
         require(row, !is_local, "a local post has a delivery")?;
         self.remote_posts += 1;
         let is_new = self.deliveries.insert(row.conversation_id, row.ordinal, state);
-        require(row, is_new, "the token is another delivery's")?;
+        require(row, is_new, "duplicate delivery token")?;
         if !state.acknowledged {
             let action = unpack_action(row, membership)?;
             let intent = action.post_intent();
@@ -75,7 +75,7 @@ impl Completions {
                 .message(intent, row.ordinal, membership, self.local_id);
             let (message, author) = message
                 .zip(membership.card(&intent.author_agent_id))
-                .ok_or_else(|| corrupt(row, "the post has no projection"))?;
+                .ok_or_else(|| corrupt(row, "the post yields no message"))?;
             self.pending.push(Delivery {
                 delivery_token: state.delivery_token,
                 delivery_sequence: state.delivery_sequence,

@@ -28,10 +28,10 @@ pub(super) fn load_evidence(
         require(
             &row,
             row.evidence_key == *evidence.signer(),
-            "the key is not the signer",
+            "the key does not match the signer",
         )?;
         let merged = signers.merge(evidence).map_err(|error| corrupt(&row, error))?;
-        require(&row, merged == Merge::Added, "the signer is there twice")?;
+        require(&row, merged == Merge::Added, "duplicate signer")?;
     }
     Ok(signers)
 }

@@ -43,9 +43,9 @@ pub(super) fn load_intents(
             && intent.author_agent_id == local.card.agent_id();
         require(&row, agrees, "a column disagrees with the intent")?;
         let is_certified = chain.post(row.author_agent_id, row.post_id).is_some();
-        require(&row, !is_certified, "a certified local post is not finished")?;
+        require(&row, !is_certified, "a certified local post is still unfinished")?;
         let is_unique = intents.add_key(row.send_key.clone(), &intent);
-        require(&row, is_unique, "another post of the conversation has its key")?;
+        require(&row, is_unique, "its key is already used by another post")?;
         intents.restore(intent);
     }
     Ok(())

@@ -77,7 +77,7 @@ impl Loading {
             let is_unique = facts
                 .send_key
                 .is_none_or(|(key, version)| self.intents.add_keyed(key, KeyedPost { post_id, version }));
-            require(&page, is_unique, "two posts of the conversation have one key")?;
+            require(&page, is_unique, "two posts have the same key")?;
         }
         Ok(())
     }
@@ -155,7 +155,7 @@ impl Loading {
             return Err(Corruption::at(
                 Table::ProtocolEvidence,
                 &key,
-                "a statement is about nothing that is stored",
+                "a statement's subject is not stored",
             ));
         }
         load_intents(posts, &mut intents, &chain, &membership, local)?;
@@ -187,9 +187,9 @@ fn load_candidates(
         let of_it = body.membership_hash == *membership.hash()
             && body.previous_anchor_hash == *chain.current_anchor().hash()
             && chain.contains(&body.selected_record_hash);
-        require(&row, of_it, "it does not leave the conversation's anchor")?;
+        require(&row, of_it, "it does not start from the current anchor")?;
         let claimed = candidates.votes(body.router_instance_id).is_some();
-        require(&row, !claimed, "another candidate is for the same instance")?;
+        require(&row, !claimed, "duplicate candidate for the instance")?;
         let votes = load_evidence(rows, Subject::Reanchor(row.anchor_hash), membership, trust)?;
         candidates.add(body, votes);
     }
@@ -247,7 +247,7 @@ fn load_lock(
         require(
             &staged,
             progress.action_complete(membership),
-            "the action certificate is not complete",
+            "the action certificate is incomplete",
         )?;
         progress.restore_staged(load_evidence(rows, about_record, membership, trust)?);
     }

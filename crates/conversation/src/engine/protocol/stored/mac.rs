@@ -129,7 +129,7 @@ impl MacCheck {
         super::require(
             &self.state,
             self.has_matched,
-            "the MAC is not that of the records",
+            "the MAC does not match the records",
         )?;
         Ok((self.computed, self.computed != self.state.mac))
     }

@@ -106,12 +106,12 @@ impl Foundations {
         require(
             &row,
             row.membership_hash == *membership.hash(),
-            "the hash is not the descriptor's",
+            "the hash does not match the descriptor",
         )?;
         require(
             &state,
             state.membership_hash == row.membership_hash,
-            "the membership is another",
+            "membership hash mismatch",
         )?;
         let mut anchor_rows: Vec<AnchorRow> = rows.below(&key)?;
         conclave_crypto::sort::by_key(&mut anchor_rows, |row| row.position);
@@ -141,7 +141,7 @@ impl Foundations {
 
     /// Advances `position` to the anchor at `index`. Fails unless that anchor extends `position`.
     fn extend(&self, index: usize, position: &mut Position) -> Result<(), &'static str> {
-        let next = self.anchors.get(index).ok_or("no anchor is the record's")?;
+        let next = self.anchors.get(index).ok_or("the record's anchor is missing")?;
         let previous = Some(position.anchor_hash);
         let selected = position.record_hash;
         if next.row.previous_anchor_hash != previous || next.row.selected_record_hash != selected {
@@ -190,7 +190,7 @@ impl ChainWalk {
         require(
             row,
             outline.previous == self.position.record_hash,
-            "the record does not extend the one before",
+            "the record does not extend the previous one",
         )?;
         let facts = &outline.facts;
         self.posts
@@ -233,7 +233,7 @@ impl ChainWalk {
         let state = &foundations.state;
         let agrees =
             state.head_record_hash == self.position.record_hash && state.records() == Some(self.records);
-        require(state, agrees, "the head is not the chain's end")?;
+        require(state, agrees, "the head is not the last record")?;
         while self.anchor_index + 1 < foundations.anchors.len() {
             self.anchor_index += 1;
             let row = &foundations.anchors[self.anchor_index].row;
@@ -267,7 +267,7 @@ pub(crate) fn load_certified(
     let anchor = load_anchor(&rows.required(&key)?, membership, trust)?;
     VerifiedActionCertifiedRecord::assemble(unpacked.record, &anchor, unpacked.signatures, membership)
         .and_then(|record| VerifiedCertifiedRecord::assemble(record, unpacked.votes, membership))
-        .ok_or_else(|| corrupt(&row, "the record is not under its anchor"))
+        .ok_or_else(|| corrupt(&row, "the record does not match its anchor"))
 }
 
 /// Reads and verifies the anchor at `index`.
@@ -299,7 +299,7 @@ pub(crate) fn load_membership(
     require(
         row,
         membership.conversation_id() == id,
-        "the descriptor is of another conversation",
+        "the descriptor belongs to another conversation",
     )?;
     Ok(membership)
 }
@@ -323,22 +323,22 @@ fn load_anchor(
     require(
         row,
         row.anchor_hash == *anchor.hash(),
-        "the hash is not the anchor's",
+        "the hash does not match the anchor",
     )?;
     require(
         row,
         row.previous_anchor_hash == previous,
-        "the previous anchor is not the anchor's",
+        "previous anchor mismatch",
     )?;
     require(
         row,
         row.selected_record_hash == selected,
-        "the selected record is not the anchor's",
+        "selected record mismatch",
     )?;
     require(
         row,
         (row.position == 0) == previous.is_none(),
-        "only the first anchor is a genesis anchor",
+        "the genesis anchor is missing or misplaced",
     )?;
     Ok(anchor)
 }

@@ -143,12 +143,7 @@ pub(crate) fn verify_row(
             signers.merge(evidence).map_err(|error| corrupt(row, error))?;
         }
         let is_complete = signers.satisfies(&rule, membership.len());
-        require(
-            row,
-            is_complete,
-            "the retained evidence does not complete its certificates",
-        )
-        .map(|()| signers)
+        require(row, is_complete, "the stored certificates are incomplete").map(|()| signers)
     };
     Ok(UnpackedRecord {
         signatures: certificate(
@@ -187,7 +182,7 @@ fn verify_statement(
             require(
                 row,
                 message.sender() == card.agent_id(),
-                "the key is not the signer",
+                "the key does not match the signer",
             )?;
             verify_evidence(&message, membership, memory)
         }

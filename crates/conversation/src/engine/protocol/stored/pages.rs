@@ -73,7 +73,7 @@ pub(crate) fn verify_page(
         let row = record(ordinal)?;
         let outline = Outline::of(&row, membership)?;
         let extends = outline.previous == previous.replace(row.record_hash);
-        require(&row, extends, "the record does not extend the one before")?;
+        require(&row, extends, "the record does not extend the previous one")?;
         let facts = paged(&row, outline);
         verify_row(&row, unpack_action(&row, membership)?, membership, trust.memory)?;
         if let Some(stored) = &stored {
