@@ -27,8 +27,8 @@ Run \`conclave COMMAND --help\` for help with a command, or \`conclave --version
 process.exitCode = await run(process.argv.slice(2));
 
 async function run(/** @type {string[]} */ [name, ...words]) {
-  // This file has no static imports, so that old Node versions reach this check. The client also needs
-  // `getBuiltinModule`.
+  // Detect an outdated Node by its lack of `getBuiltinModule`, which the client needs. This file has no static imports,
+  // so that old versions get as far as this check.
   if (typeof process.getBuiltinModule !== "function") {
     console.error(`error: Node ${process.versions.node} is too old; install a current version from https://nodejs.org`);
     return 1;

@@ -31,7 +31,7 @@ export class CallSocket {
       try {
         ours.close(GOING_AWAY_CLOSE_CODE);
       } catch {
-        // Expected: the socket is already closed.
+        // Expected: `close` throws if the socket is already closed.
       }
     };
     let bytes = 0;
@@ -67,8 +67,8 @@ export class CallSocket {
   }
 
   /**
-   * Sends the greeting and runs the stream. An incoming message that starts with a head frame is handled as a unary
-   * call.
+   * Sends `greeting` (the server's first message, which carries the response headers) and runs the stream. An incoming
+   * message that starts with a head frame (a call's headers) is handled as a unary call.
    * @param {Uint8Array} greeting
    * @param {BodySource} source
    * @param {RequestSink} requests

@@ -37,7 +37,7 @@ export function fileResponse(headers, length, source) {
     try {
       source.free();
     } catch {
-      // Expected: the WebAssembly instance is lost, along with its memory accounting.
+      // Expected: `free` throws if the WebAssembly instance has crashed, in which case there is nothing left to free.
     }
   };
   const sent = Promise.race([send(), watch.lost.then((error) => Promise.reject(error))]);

@@ -37,7 +37,10 @@ const FULL_PIECE_BYTES = 64 << 10;
 const UNAVAILABLE = 14;
 const LOST_MESSAGE = "the call was interrupted by an internal failure";
 
-/** A trailer frame with UNAVAILABLE: the outcome is unknown, and the caller may retry. */
+/**
+ * The trailer frame sent when the WebAssembly instance has crashed. Its status is UNAVAILABLE: the outcome is unknown,
+ * and the caller may retry.
+ */
 const LOST_TRAILERS = (() => {
   const trailers = new TextEncoder().encode(`grpc-status:${UNAVAILABLE}\r\ngrpc-message:${LOST_MESSAGE}\r\n`);
   const frame = new Uint8Array(5 + trailers.length);
@@ -53,7 +56,9 @@ function lostTrailers(/** @type {string | null} */ contentType) {
   return new TextEncoder().encode(btoa(String.fromCharCode(...LOST_TRAILERS)));
 }
 
-/** Builds the response for a request whose WebAssembly instance was lost, without using WebAssembly. Logs `cause`. */
+/**
+ * Builds the response for a request whose WebAssembly instance has crashed, without using WebAssembly. Logs `cause`.
+ */
 export function lostResponse(/** @type {Request} */ request, /** @type {unknown} */ cause) {
   const requestId = crypto.randomUUID();
   console.error(`the call ${requestId} was interrupted: ${cause}`);
@@ -64,7 +69,8 @@ export function lostResponse(/** @type {Request} */ request, /** @type {unknown}
   headers.set("content-type", contentType);
   headers.set("x-request-id", requestId);
   headers.set("access-control-expose-headers", "grpc-status, grpc-message, x-request-id");
-  // The same rule as `may_be_translated` in edge/src/response.rs.
+  // Cloudflare may have translated the call from native gRPC, in which case the status must be in a trailer frame. Keep
+  // this in sync with `may_be_translated` in edge/src/response.rs.
   const mayBeTranslated = request.headers.has("cf-ray") && !request.headers.has("x-grpc-web");
   if (mayBeTranslated) return wholeResponse(200, headers, [lostTrailers(contentType)]);
   headers.set("grpc-status", String(UNAVAILABLE));
@@ -77,8 +83,8 @@ function tellLost(/** @type {Pick<RequestSink, "lost">} */ requests) {
   try {
     requests.lost();
   } catch {
-    // Expected: the instance is lost, which `instance.js` logs. The response body's own `InstanceWatch` ends the
-    // response.
+    // Expected: the call throws if the WebAssembly instance has crashed, which `instance.js` logs. The response body's
+    // own `InstanceWatch` ends the response.
   }
 }
 
@@ -177,7 +183,7 @@ export function runStream(ours, source, requests) {
       source.cancel();
       ours.close();
     } catch {
-      // Expected: the socket is already closed, or the WebAssembly instance is lost.
+      // Expected: these calls throw if the socket is already closed or the WebAssembly instance has crashed.
     }
   };
   ours.addEventListener("message", ({ data }) => {
@@ -186,7 +192,7 @@ export function runStream(ours, source, requests) {
       if (data instanceof ArrayBuffer) requests.message(new Uint8Array(data));
       else requests.text();
     } catch {
-      // Expected: the WebAssembly instance is lost, and `watch` ends the stream.
+      // Expected: `requests` throws if the WebAssembly instance has crashed, in which case `watch` ends the stream.
     }
   });
   ours.addEventListener("close", leave);
@@ -217,8 +223,8 @@ export function runStream(ours, source, requests) {
     ours.close(closeCodeOf(status));
   };
   deliver().catch(() => {
-    // Expected: the socket has closed, or the instance is lost. In the latter case, `instance.js` logs the loss and
-    // `watch` sends the status.
+    // Expected: the socket has closed, or the WebAssembly instance has crashed. After a crash, `instance.js` logs it
+    // and `watch` sends the status.
     if (!watch.isLost) leave();
   });
 }
@@ -280,7 +286,8 @@ export function streamResponse(headers, source, beforeClose) {
           else if (!isCancelled && source.isCut()) breakOff(controller, "the client is not reading the stream");
           else await close(controller);
         } catch (error) {
-          // After a trap, `watch` sends the status. Rethrowing would abort the response before it could do so.
+          // If the WebAssembly instance has crashed, `watch` sends the status. Rethrowing would abort the response
+          // before it could do so.
           if (!watch.isLost) throw error;
         }
       },

@@ -48,7 +48,10 @@ export function instanceGeneration() {
   return generation;
 }
 
-/** Returns whether the WebAssembly instance was lost in the current event loop turn. */
+/**
+ * Returns whether the WebAssembly instance was lost (became unusable after an exception) in the current event loop
+ * turn.
+ */
 export function isLosingTurn() {
   return losingTurn;
 }
@@ -63,9 +66,9 @@ export function ensureInstance() {
 }
 
 /**
- * Watches for the loss of the current WebAssembly instance. Once the instance has been lost and replaced, `lost`
- * resolves with the error, in the context that created the watch. Keep a reference to the watch, or it will be garbage
- * collected.
+ * Watches for the loss of the current WebAssembly instance, such as after a panic. Once the instance has been lost and
+ * replaced, `lost` resolves with the error, in the context of the request or Durable Object that created the watch.
+ * Keep a reference to the watch, or it will be garbage collected.
  */
 export class InstanceWatch {
   #reference = new WeakRef(this);
@@ -125,8 +128,9 @@ function replace() {
 }
 
 /**
- * Marks the instance as lost because the runtime terminated an earlier invocation inside it. The current turn is not
- * the one that was interrupted, so its Durable Object may keep its writes.
+ * Marks the WebAssembly instance as unusable because the runtime terminated an earlier invocation inside it. The
+ * current event loop turn is not the one that was interrupted, so the Durable Object that is running now may keep its
+ * writes.
  */
 function loseCutShort() {
   openCalls = 0;

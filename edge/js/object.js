@@ -56,8 +56,9 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
       ensureInstance();
       const life = { calls: 0, generation: instanceGeneration(), watch: new InstanceWatch() };
       life.watch.lost.then((error) => {
-        // If work was interrupted, restart to fail its callers and discard this turn's writes. A host that was idle,
-        // and not part of the failing turn, is recreated on its next use.
+        // If the WebAssembly crash interrupted this object's work, restart the object to fail its callers and discard
+        // this event loop turn's writes. If the object was idle and the crash was in another turn, its `ObjectHost` is
+        // recreated on its next use instead.
         if (life.calls > 0 || isLosingTurn()) this.#restart(error);
       });
       return Object.assign(life, { host: new ObjectHost(this.#name, this.ctx, this.env) });
@@ -67,7 +68,7 @@ export function objectClass(/** @type {string} */ role, /** @type {string} */ bi
       this.ctx.abort(`${this.#name} restarts: ${reason}`);
     }
 
-    /** Runs `use` on the host, and counts it as work in progress until it settles. */
+    /** Runs `use` on this object's `ObjectHost` (its Rust side), and counts it as work in progress until it settles. */
     async #run(/** @type {(host: ObjectHost) => unknown} */ use) {
       if (!this.#isPlaced) await this.#place();
       ensureInstance();

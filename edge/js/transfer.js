@@ -161,7 +161,7 @@ export function largeResponse(headers, parts, memory) {
     try {
       memory.free();
     } catch {
-      // Expected: the WebAssembly instance is lost, along with its memory accounting.
+      // Expected: `free` throws if the WebAssembly instance has crashed, in which case there is nothing left to free.
     }
   };
   const giveUp = (/** @type {ReadableStreamDefaultController} */ controller) => {
@@ -192,7 +192,8 @@ export function largeResponse(headers, parts, memory) {
         try {
           memory.tookPiece();
         } catch {
-          // Expected: the WebAssembly instance is lost. The response does not need it.
+          // Expected: `tookPiece` throws if the WebAssembly instance has crashed. The response can still be sent
+          // without it.
         }
       },
       cancel: release,

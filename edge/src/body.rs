@@ -162,7 +162,7 @@ async fn next_chunk(
         };
         match ready {
             Some(ready) => next = ready,
-            // The joiner contains at least the message pushed above.
+            // `frames` contains at least the message pushed above, so the chunk is never empty.
             None => return (frames.take().unwrap_or_default(), None),
         }
     }

@@ -113,7 +113,8 @@ impl Call {
     }
 
     /// Builds the plain HTTP error for a client that does not speak gRPC-Web. Reports `refusal` if the caller
-    /// was not admitted, and otherwise `head_status`, or 404 if the path is not an RPC path.
+    /// was not admitted. Otherwise the status is `head_status`, which the check of the method and headers
+    /// produced, or 404 if the path is not an RPC path.
     fn refuse_http(&self, refusal: Option<Status>, head_status: u16) -> WholeResponse {
         match refusal {
             Some(refusal) => {

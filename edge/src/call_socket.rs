@@ -38,8 +38,8 @@ use crate::{
 /// The unary RPCs allowed on the WebSocket, which are those on a post's critical path. Both are safe to retry
 /// and have short responses.
 const CARRIED: [&str; 2] = [Publish::PATH, Lookup::PATH];
-/// The maximum number of bytes that a client may send before it is admitted: its head frame, and as much
-/// again for its first subscription update.
+/// The maximum number of bytes that a WebSocket client may send before it is admitted: enough for its head
+/// frame (the message that carries its headers), plus the same amount for its first subscription update.
 const EARLY_BYTES_MAX: usize = 2 * HEAD_BYTES_MAX;
 
 /// Accepts a Subscribe WebSocket that offers [`SUBPROTOCOL`]. If this returns `None`, the request is handled
@@ -183,8 +183,9 @@ impl SocketCalls {
     }
 }
 
-/// Encodes a socket message from a head frame with `fields`, followed by `body`. Once `budget` is spent, the
-/// frame also tells the client to stop making calls on this socket.
+/// Encodes a WebSocket message: a head frame with the headers `fields`, followed by `body`. Once `budget`
+/// (the socket's allowance of calls) is spent, the frame also tells the client to stop making calls on this
+/// socket.
 fn message(mut fields: Trailers, budget: &CallBudget, body: &[u8]) -> Uint8Array {
     if budget.is_spent() {
         fields.push("calls", "stop");

@@ -81,7 +81,8 @@ impl Call {
     /// that offered any requires the server to choose one.
     fn socket_headers(&self, router_instance: Option<&str>, retry_after: Option<&str>) -> Headers {
         let offered = self.head.header(SUBPROTOCOL_HEADER);
-        // Skip the subprotocol of `call_socket`, which clients offer first but only that module may select.
+        // Never choose the subprotocol for a socket that also carries unary calls. Clients offer it first,
+        // but only the `call_socket` module may accept it.
         let chosen = offered.and_then(|offered| {
             let others = offered
                 .split(',')

@@ -71,7 +71,7 @@ pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
 /// Unlike the methods of [`Env`], this does not check the binding's class name, which wrappers such as
 /// Sentry's change. A binding of the wrong type instead fails on first use, with the runtime's own error.
 pub(crate) fn binding<T: JsCast>(env: &Env, name: &str) -> Option<T> {
-    // Expected: no error, because `env` is an object of plain values.
+    // Expected: `Reflect::get` never fails here, because `env` is an object of plain values.
     let value = Reflect::get(env, &name.into()).ok()?;
     (!value.is_null_or_undefined()).then(|| value.unchecked_into())
 }

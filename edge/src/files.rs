@@ -69,7 +69,8 @@ impl FileRequest {
         let settings = environment::settings(&self.platform.env)?;
         caller::check_arrival(&self.head, &settings)?;
         let backend = self.platform.backend(&settings.backend);
-        // No RPC has an empty path, so this is charged as an ordinary request.
+        // Pass an empty RPC path, which matches no RPC, so that the file request is charged as an ordinary
+        // request.
         backend.admit("", &mut self.context.caller.clone(), None).await?;
         caller::check_location_limit(&self.platform, &self.context.caller, &settings).await?;
         Ok(backend)

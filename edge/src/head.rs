@@ -139,7 +139,8 @@ impl Head {
             let taken = self.wait_for_stranger(platform, 2 * HEAD_BYTES_MAX, take_frame(&upload));
             return match taken.await.ok().flatten() {
                 Some(frame) => (self.with_frame(frame), RequestBody::Upload(upload)),
-                // This unadmitted client has already had its time, so do not wait for the rest of its body.
+                // No valid head frame arrived. The client has not been admitted and has already been waited
+                // for once, so do not wait for the rest of its body.
                 None => (self, RequestBody::Arrived(Bytes::new())),
             };
         }
@@ -154,7 +155,8 @@ impl Head {
         bytes: usize,
         wait: impl Future<Output = T>,
     ) -> Result<T, Status> {
-        // Without valid settings no request is served, so there is nothing to protect.
+        // Without valid settings no request is served, so there is no need to limit the memory that waiting
+        // clients use.
         let Ok(settings) = environment::settings(&platform.env) else {
             return Ok(wait.await);
         };
@@ -165,8 +167,8 @@ impl Head {
 
     /// Reads and discards the rest of a rejected `upload`, unless it is longer than `bytes`.
     pub(crate) async fn skip(&self, upload: &Upload, bytes: usize, platform: &WorkerPlatform) {
-        // Expected: there is no memory to spare for waiting on a slow client, which then receives its
-        // rejection immediately.
+        // Expected: this fails if the client is slow and there is no memory to spare for waiting on it. The
+        // client then receives its rejection immediately.
         let _ = self.wait_for_stranger(platform, 0, upload.discard(bytes)).await;
     }
 

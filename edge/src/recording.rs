@@ -23,7 +23,7 @@ thread_local! {
     static COUNTING_SINCE_SECONDS: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
-/// Counts a fetch of the key set.
+/// Counts a successful or failed fetch of the JSON Web Key Set in the metrics.
 pub(crate) fn key_set_settled(is_fetched: bool) {
     COUNTERS.with_borrow_mut(|counters| counters.key_set_settled(is_fetched));
 }

@@ -46,8 +46,8 @@ impl Database {
     ) -> Result<Vec<Row>, SqlError> {
         let parameters = to_parameters(parameters);
         let cursor = self.sql.exec_raw(statement, parameters).map_err(refused)?;
-        // Only `raw` catches exceptions. With the cursor's other methods, a failed statement would make the
-        // WebAssembly instance unusable.
+        // Only the cursor's `raw` method catches JavaScript exceptions. With its other methods, a failed
+        // statement would make the WebAssembly instance unusable.
         let rows = has_rows(&cursor).then(|| cursor.raw()).into_iter().flatten();
         let rows = rows.map(|row| to_row(row.map_err(refused)?)).collect();
         self.rows_written.update(|sum| sum + cursor.rows_written() as u64);

@@ -60,8 +60,8 @@ impl RequestBody {
                 "the request is longer than {max_bytes} bytes"
             )));
         }
-        // Only a body without a `content-length` can continue past its declared length. Other bodies need no
-        // extra read to find their end.
+        // Allow extra bytes only for a body without a `content-length`, which can continue past the length
+        // that its first frame declares. Other bodies need no extra read to find their end.
         let may_go_on = matches!(self, Self::Upload(upload) if upload.length().is_none());
         Ok(if may_go_on { length + FRAMING_BYTES } else { length })
     }
@@ -134,7 +134,7 @@ impl Call {
     ) -> Result<(Bytes, Lease), Status> {
         let max_bytes = self.request_bytes_max();
         let (bytes, memory) = if public_path::is_public(&self.path) {
-            // Anyone can make these calls, so they must not use the memory pool of admitted callers. Their
+            // Public RPCs need no credential, so they must not use the memory pool of admitted callers. Their
             // requests are short.
             let read = async { body.read(body.bytes_max(encoding, max_bytes).await?).await };
             let bytes = backend

@@ -36,8 +36,8 @@ extern "C" {
     #[wasm_bindgen(method)]
     pub(crate) fn delivered(this: &Observer);
 
-    /// Returns whether any conversation view is listening for `arrival`, `record`, `delivery` and `invited`,
-    /// each of which emits the `ViewEvent` of the same name.
+    /// Returns whether any conversation view is listening for `ViewEvent`s, which the observer's `arrival`,
+    /// `record`, `delivery` and `invited` methods emit.
     #[wasm_bindgen(method, getter, js_name = hasViews)]
     pub(crate) fn has_views(this: &Observer) -> bool;
 

@@ -49,7 +49,7 @@ export class Allowlist {
   /** Returns whether a message may be shown. If it may not, warns the user on standard error, once per sender. */
   admits({ standing, message: { sender } }: Pick<Delivery, "standing" | "message">): boolean {
     if (this.#allowsAll) return true;
-    // A blocked agent's message passes, so that the reader can drop it.
+    // Let a blocked agent's message through instead of holding it back, so that the code reading the inbox can drop it.
     if (standing === "blocked") return true;
     // Being listed is not enough: the key must be known too, because a name can pass to a new holder.
     if (standing === "known" && (this.listed?.includes(sender) ?? true)) return true;

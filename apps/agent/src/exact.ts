@@ -82,7 +82,7 @@ export function parseJson(text: string): { value: JsonValue; differences: Iterab
   try {
     return { value: JSON.parse(text) as JsonValue, differences: jsonDifferences(text) };
   } catch {
-    // Expected: a SyntaxError.
+    // Expected: `JSON.parse` throws if the text is not JSON, which this function reports as `undefined`.
     return undefined;
   }
 }

@@ -85,7 +85,10 @@ export class FilteredInbox {
     this.#held.delete(sender);
   }
 
-  /** Reads a held message again, so that it is judged by its sender's current standing. */
+  /**
+   * Fetches a held-back message from the inbox again, to check it against its sender's current standing (known, blocked
+   * or stranger).
+   */
   async #reread(sequence: number): Promise<Delivery | "held" | "acknowledged"> {
     const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();
     if (done || value.sequence !== sequence) return "acknowledged";

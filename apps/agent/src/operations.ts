@@ -25,7 +25,10 @@ const CATCH_UP_MS = 1_000;
 /** How long an agent that has just come online with pending posts waits to see whether the deployment rejects them. */
 const REFUSAL_WAIT_MS = 1_000;
 
-/** How many extra posts are read on each side of a history page to work out its quotations and marks. */
+/**
+ * How many extra posts are read on each side of a history page, to find the posts that its replies quote and to compute
+ * its marks (notes and warnings on posts).
+ */
 const POSTS_AROUND = 32;
 
 /** The maximum number of registered names that one search scans. */
@@ -79,8 +82,8 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   const knownFirst = (await allowlist.conversations(endpoint)).toSorted(
     (one, other) => Number(one.isFromStranger) - Number(other.isFromStranger),
   );
-  // Stalls alone would miss some waiting conversations: a stall is reported only after 30 seconds, and never for a post
-  // that another member announced before leaving.
+  // Also count conversations with uncertified posts, because a stall is reported only after 30 seconds, and never for a
+  // post that another member announced before leaving.
   const waiting = new Set([...uncertified, ...stalls].map(({ address }) => address));
   const conversations = [];
   for (const { address, posts, unfinished } of knownFirst) {
@@ -284,8 +287,8 @@ export async function history(
 }
 
 /**
- * Returns the JSON view of a received message, including its quotation and marks. An export shows these above any
- * reply, so whoever reads the message must see them too.
+ * Returns the JSON view of a received message, including the post that it quotes and its marks (notes and warnings). An
+ * export shows these above any reply, so whoever reads the message must see them too.
  */
 export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
   const { address, author, postId, content } = delivery.message;

@@ -44,7 +44,7 @@ function quotationLines({ quotation }: ReturnType<typeof displayView>): string[]
   return [postText(`in reply to ${position} ${author}${isShortened ? " (shortened)" : ""}`, { text })];
 }
 
-/** Returns the lines printed below a post for its quotation and marks. */
+/** Returns the lines printed below a post to show which post it quotes and any marks (notes and warnings) on it. */
 export const displayLines = (view: ReturnType<typeof displayView>): string[] => [
   ...quotationLines(view),
   ...(view.marks ?? []).map(({ isWarning, text }) => `${isWarning ? "warning" : "note"}: ${text}`),

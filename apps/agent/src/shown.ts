@@ -119,8 +119,8 @@ export class Shown {
 }
 
 /**
- * Returns the path of a conversation's last-shown files, without the reader suffix. Every spelling of an address yields
- * the same path, which also depends on the Registry's key to keep deployments apart.
+ * Returns the common path prefix of the files that record the last post shown in a conversation. Every spelling of an
+ * address yields the same path, which also depends on the Registry's key to keep deployments apart.
  */
 async function stemOf(endpoint: Endpoint, address: Address): Promise<string> {
   const members = [...new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")])].sort();

@@ -74,8 +74,8 @@ const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
 };
 
 /**
- * Returns the JSON view of what a history shows next to a post: its quotation, its marks and whether its device is
- * retired. Positions are zero-based.
+ * Returns the JSON view of what a history shows next to a post: the post that it quotes, its marks (notes and warnings)
+ * and whether its author's device is retired. Positions are zero-based.
  */
 export function displayView({ quotation, marks, isRetired }: PostDisplay) {
   const kinds = [...new Set(marks.map(({ kind }) => kind))];

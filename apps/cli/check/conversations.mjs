@@ -20,8 +20,8 @@ const FILE_BYTES = 1024 * 1024;
 const FALLS_ASLEEP_SECONDS = 25;
 
 /**
- * How long clean-up waits for the deployment's agent to reply. Otherwise the agent would keep its reply pending for a
- * device that never returns.
+ * How long clean-up waits for the deployment's agent to reply before closing a test device. Without this wait, the
+ * agent's reply would stay pending forever.
  */
 const REPLY_SECONDS = 3;
 

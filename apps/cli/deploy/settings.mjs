@@ -7,9 +7,9 @@ import { workerConfig } from "../shared/package.mjs";
 import { SECRET_NAME } from "../shared/variables.mjs";
 
 /**
- * @typedef {Pick<Config, "account_id" | "compatibility_flags" | "durable_objects" | "migrations" | "r2_buckets"> &
- *   { file: string, name: string, vars: Record<string, unknown> }} Settings
- *   `file` is the one that the user edits. `vars` has only the backend's variables.
+ * @typedef {Pick<Config, "account_id" | "compatibility_flags" | "durable_objects" | "migrations" | "r2_buckets"> & {
+ *   file: string, name: string, vars: Record<string, unknown> }} Settings The project's wrangler configuration. `file`
+ *   is the path of the configuration file that the user edits. `vars` contains only the backend's variables.
  */
 
 /**

@@ -39,8 +39,8 @@ export class Host {
 
   /**
    * Returns the backend variables that allow calls from other machines, unless the server is local-only or the user's
-   * `own` variables already configure access. Without them, the backend would reject even the host of its container.
-   * Web pages from other sites remain blocked.
+   * `own` variables already configure access. Without them, a backend running in a container would reject calls even
+   * from the host machine. Web pages from other sites remain blocked.
    * @param {Record<string, unknown>} own
    */
   variablesToServe(own) {

@@ -44,8 +44,9 @@ export class State {
   }
 
   /**
-   * Returns the deployment's identifier, or `undefined` if another tool wrote the data. An empty state is assigned
-   * `wanted`. Browsers store agents by identifier, so agents from an earlier backend on this port do not interfere.
+   * Returns the deployment identifier saved in the state folder, or `undefined` if another tool wrote the data. If the
+   * folder has no data yet, `wanted` is saved first. Browsers store their agents under this identifier, so agents from
+   * an earlier backend on the same port do not interfere.
    */
   identifier(/** @type {string} */ wanted) {
     const file = path.join(this.folder, "identifier");

@@ -104,8 +104,8 @@ Templates:
     if (template === undefined) {
       throw new UsageFailure(`unknown template "${name}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
     }
-    // Fail early in an unbuilt checkout. Its manifest is not marked private, so npm would otherwise fetch these package
-    // names from the registry.
+    // Fail early when run from an unbuilt checkout. Its package.json is not marked private, so the new app would
+    // otherwise try to install Conclave's packages from the npm registry.
     built("runtime");
     if (fs.existsSync(path.resolve(folder)) && fs.readdirSync(path.resolve(folder)).some((name) => name !== ".git")) {
       throw new Failure(`${folder} is not empty; choose another name`);

@@ -53,14 +53,15 @@ export class Archive {
     try {
       file = JSON.parse(bytes.toString());
     } catch {
-      // Expected: a SyntaxError.
+      // Expected: `JSON.parse` throws if the manifest is malformed, which is reported as a damaged backup.
       throw this.#damaged(MANIFEST, "is not valid JSON");
     }
     if (file?.format !== FORMAT)
       throw new Failure(`${this.place} is not in the ${FORMAT} format; reading it may require a newer release`);
     if (file.sha256 !== sha256(JSON.stringify(file.manifest ?? null)))
       throw this.#damaged(MANIFEST, "does not match its checksum");
-    // Reject old backups with extra parts, because a restore must not report success while skipping some of the data.
+    // Reject backups from old versions that contain parts this version cannot restore, because a restore must not
+    // report success while skipping some of the data.
     const extra = Object.keys(file.manifest).find((part) => file.manifest[part]?.pages?.length > 0);
     if (extra !== undefined)
       throw new Failure(

@@ -25,8 +25,8 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
   await copyBackend(deployment, archive, manifest);
   const advice = pinAdvice(manifest);
-  // For a local deployment, the advice stays a note rather than a warning: it is usually a trial whose data is deleted
-  // on purpose.
+  // Make the advice to pin the Registry's key a warning, except for a local deployment, which is usually a trial whose
+  // data is deleted on purpose.
   if (!deployment.url.startsWith("http:")) warnings.push(...advice.splice(0));
   const lines = [
     `Wrote ${describe(manifest)} to ${argument}.`,
@@ -37,8 +37,9 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
 }
 
 /**
- * Returns advice to pin the Registry's key if it is not pinned yet. Pinning makes a deployment that has lost its data
- * wait for a restore, which is only safe if nobody has been served since the loss.
+ * Returns advice to pin the Registry's key if it is not pinned yet. With a pinned key, a deployment that has lost its
+ * data waits for a restore instead of restarting with a new key. That matters because a restore would break any devices
+ * and exports created since the loss.
  */
 function pinAdvice(/** @type {Manifest} */ { registry }) {
   if (registry?.isPinned !== false) return [];

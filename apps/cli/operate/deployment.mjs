@@ -120,7 +120,8 @@ export class Deployment {
     try {
       fields = JSON.parse(body.toString("utf8", 0, lineEnd));
     } catch {
-      // Expected: a SyntaxError if the response is not JSON.
+      // Expected: `JSON.parse` throws if the response is not JSON. The HTTP status makes a more useful error than the
+      // parser's message.
       const advice =
         status === 503
           ? 'a variable may be invalid, so search its log for "nothing is served"'

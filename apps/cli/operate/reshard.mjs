@@ -134,8 +134,8 @@ async function repeat(deployment, request, run, signal) {
 }
 
 /**
- * Returns a failure that adds to `refusal` the state in which the deployment was left. Even the first call can be
- * rejected after shard 0 has joined the reshard.
+ * Returns the deployment's `refusal` of a reshard call, extended with the state in which it leaves the deployment. The
+ * status is always queried, because even the first call can be rejected after shard 0 has joined the reshard.
  */
 async function explainRefusal(/** @type {Context["deployment"]} */ deployment, /** @type {Refusal} */ refusal) {
   // Expected: the deployment may be unreachable. The original refusal is still the failure to report.

@@ -7,8 +7,8 @@
 const ROWS_PER_ENVELOPE = 5.4;
 
 /**
- * The space that an archived envelope occupies in its shard (tests/bench/README.md, "Growth"). An envelope whose body is
- * not yet archived occupies more.
+ * The space that an archived envelope occupies in its shard (tests/bench/README.md, "Growth"). An envelope whose body
+ * is not yet archived occupies more.
  */
 const ARCHIVED_ENVELOPE_BYTES = 150;
 

@@ -50,7 +50,8 @@ export class ReshardProgress {
    * @param {Answer} answer @param {number} atMs
    */
   record(answer, atMs) {
-    // A response only reports the pause during its own call, but a long pause also continues between calls.
+    // A response reports only how long publishes were paused during that call, so also count the time between calls if
+    // the pause was already under way.
     if (this.#latest?.answer.stage === "paused") this.#pausedMs += atMs - this.#latest.atMs;
     else this.#pausedMs += answer.pausedMs ?? 0;
     this.#latest = { answer, atMs };

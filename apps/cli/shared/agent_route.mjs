@@ -114,7 +114,8 @@ function parseJson(/** @type {Buffer} */ body) {
   try {
     return JSON.parse(body.toString());
   } catch {
-    // Expected: a SyntaxError, for example if the body is a proxy's error page.
+    // Expected: `JSON.parse` throws if the body is not JSON, such as a proxy's error page. That is reported as
+    // `undefined`.
     return undefined;
   }
 }

@@ -35,7 +35,8 @@ export function readJson(/** @type {string | URL} */ file) {
   try {
     return JSON.parse(text);
   } catch {
-    // Expected: a SyntaxError, whose message may quote the file.
+    // Expected: `JSON.parse` throws on invalid JSON. Its error is discarded because the message may quote secrets from
+    // the file.
     throw new Failure(`${file} is not valid JSON`);
   }
 }

@@ -26,7 +26,7 @@ export function findGateway() {
   try {
     return require.resolve(`${GATEWAY_PACKAGE}/${GATEWAY_PROGRAM}`);
   } catch {
-    // Expected: the package is not installed.
+    // Expected: `require.resolve` throws if the optional gateway package is not installed.
     return undefined;
   }
 }

@@ -44,7 +44,7 @@ export async function confirm(/** @type {string} */ consequence, /** @type {stri
 /** Prompts for a line of input on the terminal. Throws on Ctrl-C or Ctrl-D. */
 export async function ask(/** @type {string} */ question) {
   const lines = createInterface({ input: process.stdin, output: process.stderr });
-  // Expected: an AbortError, after Ctrl-C or Ctrl-D.
+  // Expected: `question` rejects with an AbortError after Ctrl-C or Ctrl-D, which is reported below as a cancellation.
   const answer = await lines.question(question).catch(() => undefined);
   lines.close();
   if (answer === undefined) throw new Failure("cancelled; nothing was changed");

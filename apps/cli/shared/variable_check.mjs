@@ -18,8 +18,9 @@ const DEADLINE_MS = 30_000;
 const COMPLAINT = /nothing is served until this variable is fixed: ((CONCLAVE_.*?): .*)/;
 
 /**
- * Throws if the Worker rejects one of `variables`. A complaint about any other variable is only a warning, because a
- * secret may supply it. Pass `false` for `mayHaveSecretKeys` if no secret contains a key for verifying credentials.
+ * Throws if the Worker rejects one of `variables`. If the Worker complains about a variable that is not among them,
+ * only a warning is printed, because a secret may supply it. Pass `false` for `mayHaveSecretKeys` if no secret contains
+ * a key for verifying credentials.
  */
 export async function checkVariables(/** @type {Record<string, unknown>} */ variables, mayHaveSecretKeys = true) {
   const log = await logOfFirstRequest({ ...(mayHaveSecretKeys && standIns(variables)), ...variables }).catch(
@@ -35,8 +36,9 @@ export async function checkVariables(/** @type {Record<string, unknown>} */ vari
 }
 
 /**
- * Returns placeholder variables for authentication keys that may be set as secrets. Both credential checks and a
- * Registry policy that uses a claim need keys, and a JWKS URL satisfies both.
+ * Returns a placeholder JWKS URL if the keys for verifying credentials may be set as secrets, which the check cannot
+ * see. The Worker needs such keys both for authentication and for a Registry policy based on a JWT claim, and a JWKS
+ * URL satisfies both.
  */
 function standIns(/** @type {Record<string, unknown>} */ variables) {
   const lacksKeys = "CONCLAVE_AUTH_ENABLED" in variables && !("CONCLAVE_AUTH_KEYS" in variables);

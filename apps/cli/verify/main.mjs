@@ -24,8 +24,8 @@ export const main = defineCommand(
       "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed where it ends, 5 if the report\nhas warnings, 4 if no --key was given, and 1 if the export is invalid or an attached file does not match.\nNotes on messages do not affect the exit status, so read the messages that matter to you.",
   },
   async (options, file, attached) => {
-    // Never treat a fingerprint as a file name, because a forger could send a file with that name that contains a
-    // different key.
+    // If `--key` looks like a key or fingerprint, never treat it as a file name, because a forger could send a file
+    // with that name that contains a different key.
     const key = options.key === undefined || isKeyText(options.key) ? options.key : readKey(options.key);
     const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
     const report = await checkExport(evidence, { key, files }).catch(asUsage);

@@ -68,7 +68,7 @@ function objectWithId(/** @type {object} */ env, /** @type {string} */ id) {
     try {
       return namespace.get(namespace.idFromString(id));
     } catch {
-      // Expected: the id belongs to another namespace.
+      // Expected: `idFromString` throws if the id belongs to another namespace, so try the next one.
     }
   }
   return undefined;

@@ -208,7 +208,7 @@ impl Calls {
                 to_native(&mut parts.headers);
                 Form::Native
             }
-            // Trailers-only: no trailer frame will follow.
+            // A trailers-only error response has its status in the headers, so no trailer frame will follow.
             (Kind::Web(_), Some(_))
                 if text(&parts.headers, "grpc-status").is_some_and(|code| code != "0") =>
             {

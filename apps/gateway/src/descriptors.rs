@@ -28,8 +28,8 @@ impl Settings {
 
     fn fit_to(&mut self, descriptors: usize) {
         let usable = descriptors - RESERVED.min(descriptors / 2);
-        // Each call also uses a descriptor in workerd. Assuming that workerd has the same limit, this leaves
-        // it two thirds for its own use.
+        // Limit calls to a third of the descriptors, because each call also uses one in workerd. Assuming
+        // that workerd has the same descriptor limit, this leaves it two thirds for its own use.
         self.max_calls = self.max_calls.min(usable / 3);
         self.max_connections = self.max_connections.min(usable - self.max_calls);
     }

@@ -1,8 +1,8 @@
 //! A non-blocking counting semaphore with per-client quotas, used to limit connections, calls and upload
 //! bytes.
 //!
-//! A client can acquire more only while it holds less than remains free. Each greedy client therefore leaves
-//! at least half of the remainder to others, however small the resource is.
+//! A client can acquire more units only while it holds fewer than are still free. A greedy client therefore
+//! stops at about half of what was available, however small the resource is.
 
 use std::{
     collections::HashMap,

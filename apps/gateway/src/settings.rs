@@ -26,8 +26,8 @@ pub const MAX_UPLOAD_BYTES: usize = 256 * 1024 * 1024;
 /// The path of the bidirectional streaming RPC, the only one whose request is forwarded before it is
 /// complete.
 pub const BIDIRECTIONAL_PATH: &str = "/xmtp.backend.v1.SubscriptionService/Subscribe";
-/// The ratio of an address's call limit to the number of its calls that may await the backend's response
-/// concurrently.
+/// The divisor that determines how many of an address's calls may await the backend's response at once:
+/// `max_calls_per_address` divided by this value.
 pub(crate) const CALLS_PER_PERMIT: usize = 8;
 /// The base timeout for receiving a request body. Each `UPLOAD_BYTES_PER_SECOND_MIN` bytes received extend it
 /// by one second.

@@ -171,8 +171,8 @@ async fn an_oversized_body_is_refused_without_the_backend() {
 
 #[tokio::test]
 async fn stalled_streams_leave_the_connection_window_to_other_calls() {
-    // Each address gets one throttle permit. Its first stream holds the permit, so its other streams are
-    // never read.
+    // Allow each address only one call awaiting the backend. Its first stream takes that slot, so its other
+    // streams are never read.
     let gateway = Gateway::start_with(|settings| {
         settings.trusted_proxies = "127.0.0.1".parse().expect("an address");
         settings.max_calls_per_address = 8;

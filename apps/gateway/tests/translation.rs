@@ -374,7 +374,8 @@ async fn a_body_before_a_websocket_is_not_announced_to_the_backend() {
     let _refused = tokio::spawn(raw(gateway.address, asked));
     let head = gateway.backend().await.head().await;
     assert_eq!(head.get("upgrade"), Some("websocket"));
-    // Otherwise the backend would read the next request, possibly another client's, as the body.
+    // The length must not be forwarded, or the backend would read the next request, possibly another
+    // client's, as the body.
     assert_eq!(head.get("content-length"), None);
 }
 
@@ -396,7 +397,7 @@ async fn an_offer_of_another_protocol_than_a_websocket_is_not_taken_up() {
 #[tokio::test]
 async fn http_1_and_http_2_are_distinguished_by_their_first_bytes() {
     let (address, _drain) = Gateway::start().await.without_backend();
-    // PROPFIND starts like the HTTP/2 preface. Split it within the common prefix.
+    // `PROPFIND` and the HTTP/2 preface (`PRI`) both start with `PR`, so send those bytes separately.
     let mut stream = TcpStream::connect(address).await.expect("connected");
     for part in [
         "P",

@@ -24,7 +24,7 @@ pub enum OuterMessageError {
     /// The recipients are not exactly the members.
     #[error("the recipients do not match the members")]
     ForeignRecipients,
-    /// The signature is invalid, or the version is not live.
+    /// The signature is invalid, or the message's wire version is not one that is currently accepted.
     #[error("the outer signature does not verify")]
     WrongSignature,
     /// The body cannot be decrypted, because it was not sealed to this agent with this sender and
@@ -34,15 +34,15 @@ pub enum OuterMessageError {
     /// The decrypted body is not a valid protocol plaintext.
     #[error(transparent)]
     Plaintext(#[from] PlaintextError),
-    /// The bytes are neither a packed message nor a short form, or the message rebuilt from them would be too
-    /// long.
+    /// The bytes are in neither of the two wire encodings of a message (packed or short form), or the message
+    /// rebuilt from them would be too long.
     #[error("the packed or short form is malformed")]
     Form,
-    /// The summary in a short-form message is not a valid compact plaintext.
+    /// The message uses the short wire encoding, but the compactly encoded plaintext inside it is invalid.
     #[error(transparent)]
     Summary(#[from] CompactError),
-    /// The hint that accompanies the message does not match its content. Any member could have attached the
-    /// wrong hint, not only the sender.
+    /// The hint (an unsigned label giving the message's kind and post) does not match the message's content.
+    /// Any member could have attached the wrong hint, not only the sender.
     #[error("the hint does not match the content")]
     FalseHint,
     /// Sealing or signing failed because the plaintext is too long or a key does not match its agent card.
@@ -79,7 +79,8 @@ pub fn seal_outer_message(
     Ok(seal_and_sign(plaintext, membership, card, key, version, randomness)?.0)
 }
 
-/// Like [`seal_outer_message`], but also returns the seal.
+/// Like [`seal_outer_message`], but also returns the `Seal`: the random values used to encrypt the body,
+/// which must be kept as secret as the plaintext.
 pub(crate) fn seal_and_sign(
     plaintext: &[u8],
     membership: &Membership,

@@ -370,7 +370,8 @@ fn only_the_key_a_header_selects_can_verify_it() {
         (r#"{"alg":"EdDSA","kid":"ONE"}"#.to_owned(), "one's"),
         (r#"{"alg":"EdDSA","kid":""}"#.to_owned(), "one's"),
         (format!(r#"{{"alg":"EdDSA","kid":"{long}"}}"#), "one's"),
-        // An algorithm that no key uses, and a `kid` in a token signed by the key that has no id.
+        // First, an algorithm that no key uses. Second, a token that has a `kid` although the key that signed
+        // it has no id.
         (r#"{"alg":"RS384"}"#.to_owned(), "two's"),
         (r#"{"alg":"ES256","kid":"three"}"#.to_owned(), "three's"),
         // Signed with the wrong key or an empty secret.

@@ -59,12 +59,13 @@ pub enum TimingError {
     /// The refresh interval is zero.
     #[error("must be at least 1 second")]
     Refresh,
-    /// The stale limit is shorter than the refresh interval plus its jitter and the timeout for one fetch.
+    /// The limit on how long a key set may be used without a successful refresh is shorter than the refresh
+    /// interval plus its jitter and the timeout for one fetch.
     #[error("must be at least {at_least} s when the key set is refreshed every {refresh_seconds} s")]
     Stale {
         /// The configured refresh interval, in seconds.
         refresh_seconds: u32,
-        /// The lowest valid stale limit, in seconds.
+        /// The lowest valid limit on how long a key set may be used without a successful refresh, in seconds.
         at_least: u64,
     },
 }
@@ -304,7 +305,7 @@ impl KeySource {
         self.next_attempt_ms = at_ms + wait_ms;
     }
 
-    /// Drops the keys if they are past the stale limit.
+    /// Drops the cached keys if the last successful fetch is older than the configured maximum age.
     fn give_up_stale(&mut self, now_ms: u64) {
         let stale_ms = u64::from(self.timing.stale_seconds_max) * MS_PER_SECOND;
         if self
@@ -316,7 +317,8 @@ impl KeySource {
         }
     }
 
-    /// Grants a lease if no fetch is in flight and an attempt is due.
+    /// Grants a lease (exclusive permission to fetch the key set) if no fetch is in flight and an attempt is
+    /// due.
     fn lease(&mut self, now_ms: u64) -> Option<Lease> {
         if let Some(flight) = self.flight {
             let lost_at_ms = flight.since_ms + LEASE_MS;
@@ -324,7 +326,8 @@ impl KeySource {
                 return None;
             }
             self.flight = None;
-            // Backdate the failure to the lease's expiry, which may have been long ago.
+            // The request that was fetching never reported a result. Record the failure at the time its lease
+            // expired, which may have been long ago.
             self.failed(lost_at_ms);
         }
         if now_ms < self.next_attempt_ms {

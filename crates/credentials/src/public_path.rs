@@ -10,9 +10,10 @@ pub fn is_public(path: &str) -> bool {
     PUBLIC_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }
 
-/// Returns whether an endpoint may need to call this path without an active agent: before it registers, or
-/// when it retries its own retirement. An agent's proof is ignored on these paths, and a deployment that
-/// accepts only proofs requires no credential for them.
+/// Returns whether an endpoint may need to call this path while it has no active agent: before it registers,
+/// or when it retries the request that retires its own device. An agent's proof (a signed statement of its
+/// identity) is ignored on these paths, and a deployment that accepts only such proofs requires no credential
+/// for them.
 #[must_use]
 pub fn is_for_joining(path: &str) -> bool {
     matches!(

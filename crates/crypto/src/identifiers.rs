@@ -197,7 +197,8 @@ mod tests {
     // CONV-A09
     #[test]
     fn order_follows_decoded_bytes_and_not_text() {
-        // 0x00.. encodes as "A…" and 0xf8.. as "-…", which sorts before every letter.
+        // In base64url, `low` starts with "A" and `high` with "-", which sorts before every letter, so the
+        // text order is the reverse of the byte order.
         let low = AgentId::from_bytes([0x00; 16]);
         let high = AgentId::from_bytes([0xf8; 16]);
         assert!(low < high);

@@ -10,8 +10,9 @@ use curve25519_dalek::{EdwardsPoint, edwards::EdwardsBasepointTable, traits::Bas
 use std::{cell::RefCell, rc::Rc};
 use zeroize::Zeroizing;
 
-/// The capacity of the LRU cache, in keys. Each table takes 30 KiB. In a larger group or broadcast, keys are
-/// evicted before they qualify for a table.
+/// The capacity of the LRU cache, in recipient keys. Each key's precomputed table takes 30 KiB. In a group or
+/// broadcast with more recipients than this, keys are evicted before they are used often enough to get a
+/// table.
 const KEYS_MAX: usize = 16;
 
 /// The number of times a key must be used before it gets a table. Building a table costs about as much as 25

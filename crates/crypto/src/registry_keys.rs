@@ -12,8 +12,8 @@ pub const ROTATION_BYTES: usize = 128;
 /// The maximum number of key rotations for one Registry.
 pub const ROTATIONS_MAX: usize = 64;
 
-/// The delay in seconds between publishing a new key and using it to sign agent cards. A key set fetched
-/// within this period can therefore verify every card.
+/// The delay in seconds between publishing a new Registry key and using it to sign agent cards. A copy of the
+/// Registry's keys that is no older than this can therefore verify every card.
 pub const ROTATION_NOTICE_SECONDS: u32 = 600;
 
 /// The domain separator that precedes the two keys in a rotation's signed bytes. No JWS signing input can

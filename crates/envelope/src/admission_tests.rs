@@ -183,7 +183,7 @@ fn a_commit_log_entry_is_stored_on_its_group_for_ever_with_the_bytes_received() 
         commit_result: 77,
         ..PlaintextCommitLogEntry::default()
     };
-    // Unknown fields and a signature of any shape are stored as received.
+    // A commit-log entry is stored as received, even with unknown fields or a malformed signature.
     let serialized = [plaintext.encode_to_vec(), vec![0xfa, 0x01, 0x01, 0xff]].concat();
     let mut envelope = commit_log_entry(serialized);
     if let Some(Payload::CommitLogEntry(entry)) = &mut envelope.payload {
@@ -350,8 +350,8 @@ fn the_fields_of_the_newest_edition_are_unknown_fields_in_an_envelope_of_the_con
     let canonical = group_message(private_message(&GROUP_ID, 1, b"x")).encode_to_vec();
     let signature = [&[0x0a, 66, 0x22, 64][..], &[7; 64]].concat();
     let sealed = sealed_entry(32, 12, 16, 64).encode_to_vec();
-    // The last three would not decode as the new fields: they hold a number instead of bytes, or a malformed
-    // message.
+    // The last three additions would fail to decode as the fields that the newest edition adds: they hold a
+    // number instead of bytes, or a malformed message.
     let additions: [&[u8]; 5] = [
         &signature,
         &sealed,

@@ -110,8 +110,8 @@ pub enum TopicError {
         /// The actual length of the identifier, in bytes.
         actual: usize,
     },
-    /// The topic is a signed topic, but the deployment supports only the contract's edition of the wire
-    /// format, which has none.
+    /// The topic is a signed topic (one whose identifier is a signing key), but the deployment supports only
+    /// the wire format of the Backend API contract, which has no such topics.
     #[error("the group id is 32 bytes, but this deployment only supports 16-byte group ids")]
     SignedNotServed,
     /// An inbox id is not 64 hexadecimal characters.

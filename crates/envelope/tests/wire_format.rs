@@ -1,4 +1,5 @@
-//! Checks the served messages against the contract's proto blocks, field by field.
+//! Checks the protobuf messages that the backend serves against their definitions in XMTP's Backend API
+//! contract, field by field.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +22,8 @@ const NEWEST_EDITION: [(&str, &str); 6] = [
     ("SealedCommitLogEntry", "4 bytes signature"),
 ];
 
-/// Every message and enum of the contract: its name, then a line per field with number, presence, type, name
-/// and oneof.
+/// Every message and enum of the Backend API contract: its name, then one line per field with the field's
+/// number, presence, type, name and oneof.
 const CONTRACT: &str = "\
 Cursor
   1 uint64 sequence_id

@@ -57,9 +57,12 @@ pub enum FrameError {
 }
 
 impl FrameError {
-    /// Returns the status a server responds with: OUT_OF_RANGE for an oversized message and UNIMPLEMENTED for
-    /// a compressed one (API-281). Other errors are INTERNAL, gRPC's code for broken framing. The contract
-    /// reserves INVALID_ARGUMENT for the cases it lists, and a publish would need an error detail (API-223).
+    /// Returns the status with which a server rejects a request that has this error: OUT_OF_RANGE for an
+    /// oversized message, UNIMPLEMENTED for a compressed one (API-281), and otherwise INTERNAL, gRPC's code
+    /// for broken framing.
+    ///
+    /// INVALID_ARGUMENT is not used, because the Backend API contract reserves it for the cases that it
+    /// lists, and requires an error detail with it for a publish (API-223).
     #[must_use]
     pub fn to_request_status(self) -> Status {
         match self {

@@ -22,8 +22,8 @@ pub const JOINED_CHUNK_BYTES: usize = 32 * 1024;
 pub const RESPONSE_HTTP_STATUS: u16 = 200;
 
 /// The request header with which a proxy promises to end a bidirectional call as soon as it reads the trailer
-/// frame. The server can then keep the connection open until the status has been delivered, without delaying
-/// the client.
+/// frame. Because such a proxy does not wait for the connection to close, the server can keep it open until
+/// the status has been delivered, without delaying the client.
 pub const ENDS_AT_TRAILERS_HEADER: &str = "conclave-ends-at-trailers";
 
 /// The parts of an HTTP request that determine whether it is a valid gRPC-Web call.

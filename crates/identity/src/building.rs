@@ -117,7 +117,8 @@ impl Signer for Passkey {
     }
 }
 
-/// A fake smart contract wallet. The test's verdicts decide whether its signatures are valid.
+/// A fake smart contract wallet. Whether its signatures are valid is decided by the verdicts that the test
+/// supplies in place of a blockchain.
 #[derive(Clone)]
 pub struct Wallet {
     pub chain_id: u64,

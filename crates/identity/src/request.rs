@@ -18,7 +18,8 @@ pub struct RequestUpdate {
 }
 
 impl RequestUpdate {
-    /// Summarises an update. Ignores a malformed handle, which the structure check rejects.
+    /// Extracts the parts of `update` that the conflict checks need. A malformed handle is ignored here,
+    /// because the update's structure is validated separately.
     #[must_use]
     pub fn new(
         index: usize,

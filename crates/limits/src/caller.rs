@@ -346,8 +346,8 @@ impl Caller {
     }
 
     /// Attaches the client's `login`. A logged-in user is charged as one account across all tokens, devices
-    /// and addresses. A program is also one account, and its address is dropped because it may run in the
-    /// deployment's own Worker.
+    /// and addresses. So is one of the app's own programs, whose IP address is discarded because the program
+    /// may run in the deployment's own Worker.
     #[must_use]
     pub fn with_login(mut self, login: Login) -> Self {
         if let Role::Client {
@@ -450,8 +450,9 @@ impl Caller {
         }
     }
 
-    /// Returns the ids that the request is charged to: the account, then the proven agent, if any. Charging
-    /// only the agent would limit nothing where anyone can register more agents.
+    /// Returns the ids that the request is charged to: the account, then the proven agent, if any. The
+    /// account is always included, because a caller could otherwise evade its limits by registering more
+    /// agents.
     pub fn charged(&self) -> impl Iterator<Item = CallerId> + use<> {
         let agent = self.account().and(self.agent).map(CallerId::agent);
         self.account().cloned().into_iter().chain(agent)

@@ -16,30 +16,32 @@ pub enum Category {
     IdentityUpdate,
     /// Wallet signatures that must be verified by a blockchain node.
     ChainVerify,
-    /// Cached wallet signature verdicts whose block must be confirmed by a blockchain node. XMTP's RATE has
-    /// no such category.
+    /// Cached wallet signature verdicts for which a blockchain node must confirm that the block is still on
+    /// the chain. XMTP's rate limit specification (RATE) has no such category.
     ChainHeader,
     /// Added push subscriptions.
     Push,
     /// Attachment uploads.
     Upload,
-    /// File downloads, in KiB. XMTP's RATE has no such category.
+    /// File downloads, in KiB. XMTP's rate limit specification (RATE) has no such category.
     Download,
     /// A recurring charge for each open stream, based on its number of topics.
     StreamRent,
-    /// Envelopes published to invitation topics. XMTP's RATE has no such category.
+    /// Envelopes published to invitation topics. XMTP's rate limit specification (RATE) has no such category.
     Invitation,
-    /// Agents' proofs of identity that must be verified. XMTP's RATE has no such category.
+    /// Agents' proofs of identity that must be verified. XMTP's rate limit specification (RATE) has no such
+    /// category.
     Proof,
-    /// Data transferred, in KiB, plus a charge for each topic queried. XMTP's RATE has no such category.
+    /// Data transferred, in KiB, plus a charge for each topic queried. XMTP's rate limit specification (RATE)
+    /// has no such category.
     Transfer(Flow),
-    /// Timestamps that the Registry signs. XMTP's RATE has no such category.
+    /// Timestamps that the Registry signs. XMTP's rate limit specification (RATE) has no such category.
     Timestamp,
 }
 
-/// A kind of data transfer. All flows have the same rates, but each is counted separately. Other senders
-/// determine how much a caller has to read, so reading must not use up the caller's allowance for publishing,
-/// nor old envelopes its allowance for new ones.
+/// A kind of data transfer. All kinds have the same rate limits, but each is counted separately because a
+/// caller cannot control how much others send to it. Reading must not use up the caller's allowance for
+/// publishing, and catching up on old envelopes must not use up its allowance for receiving new ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Flow {
     /// The bytes of Publish requests.
@@ -118,8 +120,8 @@ impl Category {
             (Self::Proof, _) => minute(600),
             (Self::Timestamp, CallerKind::Agent) => minute(120),
             (Self::Timestamp, _) => minute(600),
-            // The window is short because a stranger who could send a minute's worth of bytes in one burst
-            // would keep the runtime busy for that long.
+            // The rate's window is short because an unidentified caller that could send a minute's worth of
+            // bytes in one burst would keep the runtime busy for that long.
             (Self::Transfer(_), CallerKind::Ip | CallerKind::ApiKey) => Rates::of(&[Rate::new(64_000, 8)]),
             (Self::Transfer(_), CallerKind::Agent) => Rates::of(&[Rate::new(32_000, 16)]),
             (Self::Transfer(_), CallerKind::Jwt) => minute_and_hour(1_000_000, 30_000_000),

@@ -152,7 +152,8 @@ mod tests {
 
     #[test]
     fn twenty_agents_at_one_address_can_post_at_full_speed_for_an_hour() {
-        // A pair of agents makes 12 posts per second at 8 envelopes each, so each agent publishes 48.
+        // A pair of agents publishes 12 posts per second at 8 envelopes per post, which is 48 envelopes per
+        // second for each agent.
         const ENVELOPES_PER_SECOND: u64 = 48;
         let mut limiter = Limiter::new(RateSettings::default(), Scale::default());
         let agents: Vec<_> = (0..20).map(agent_in_the_office).collect();

@@ -18,10 +18,11 @@ use crate::CallerId;
 pub use eviction::{Evictable, Eviction, has_stalled};
 pub use transfer::Transfer;
 
-/// The pool's capacity divided by this is the size of the additional reserve for callers that hold very
-/// little.
+/// The divisor that gives the size of a pool's reserve from its capacity. The reserve is extra capacity for
+/// callers that hold very little.
 const RESERVE_PART: u64 = 8;
-/// A caller may use the reserve as long as it holds no more than the pool's capacity divided by this.
+/// The divisor that gives, from a pool's capacity, the most that a caller can hold and still use the pool's
+/// reserve.
 const SMALL_PART: u64 = 128;
 /// The minimum interval between checks for abandoned leases. A lease that is not resized between two checks
 /// is released, because the runtime can cancel a request without running its destructors, which would

@@ -86,8 +86,8 @@ impl RateSettings {
         caller: &CallerId,
     ) -> impl Iterator<Item = (CallerId, Rates)> + use<> {
         let overridden = |name: CallerId| self.override_of(category, &name).map(|rates| (name, rates));
-        // Agents are not limited on skipped envelopes. An agent's rate is lower than a stranger's, so a
-        // stranger could otherwise end the agent's stream by flooding one topic.
+        // Agents have no rate limit on envelopes that their streams skip. An agent's rates are lower than an
+        // anonymous caller's, so such a caller could otherwise end the agent's stream by flooding one topic.
         let counts = if (category, caller.kind()) == (Category::Transfer(Flow::Skipped), CallerKind::Agent) {
             [None, None]
         } else if !self.overrides.is_empty()

@@ -82,9 +82,9 @@ fn describe(device: &Device) -> Value {
     })
 }
 
-/// Checks that a backup can be restored: its key must match the pinned key, this release must be able to read
-/// its data, and any seed that it needs must be configured. Makes no calls to Durable Objects, because the
-/// Registry may be damaged or stopped.
+/// Checks that a backup can be restored: its first Registry key must match the key pinned in the
+/// configuration, this release must be able to read its data, and any signing seed that it needs must be
+/// configured. Makes no calls to Durable Objects, because the Registry may be damaged or stopped.
 ///
 /// # Errors
 /// FAILED_PRECONDITION if the restored Registry would fail to open.

@@ -67,8 +67,8 @@ pub struct Update {
 /// Topics that a shard should start or stop watching for envelopes that are eligible for a push.
 #[derive(Clone, PartialEq, Message)]
 pub struct Watch {
-    /// A version that increases with every subscription update. A shard stops watching a topic only if no
-    /// watch with a later version has requested it.
+    /// A version that increases with every subscription update. A shard ignores a request to stop watching a
+    /// topic if a request with a later version has asked it to watch that topic.
     #[prost(uint64, tag = "1")]
     pub version: u64,
     /// The topics, without duplicates.

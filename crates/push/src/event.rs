@@ -18,8 +18,9 @@ pub(crate) const HMAC_KEYS_MAX: usize = 3;
 const SENDER_HMAC_BYTES: usize = 32;
 /// The length of an HMAC key epoch. A sender rotates its key every 30 days.
 const EPOCH_NS: u64 = 2_592_000 * 1_000_000_000;
-/// The maximum number of bytes hashed per envelope to recognise its sender. Once this is used up, the
-/// remaining subscribers are woken without the check.
+/// The maximum number of bytes hashed per envelope to find which subscriber sent it, so that the sender is
+/// not notified of its own message. Once this is used up, the remaining subscribers are notified without the
+/// check.
 const HASHED_BYTES_MAX: usize = 16 << 20;
 
 /// A stored envelope that is eligible for a push, reduced to what the Dispatcher needs.
@@ -119,8 +120,9 @@ pub(crate) struct Subscriber {
 }
 
 impl Subscriber {
-    /// Returns the key of the subscriber's inviter allowlist, if the subscriber is a browser that subscribed
-    /// to its invitation `topic` with a key.
+    /// Returns the key from which the entries of the subscriber's allowlist of inviters are derived. Returns
+    /// `None` unless the subscriber is a browser, `topic` is an invitation topic, and the subscription has a
+    /// key.
     pub(crate) fn allowlist_key(&self, topic: &[u8]) -> Option<&[u8; HMAC_KEY_BYTES]> {
         let applies = self.channel == Channel::WebPush && invitation_topic::owner(topic).is_some();
         self.keys.first_chunk().filter(|_| applies)

@@ -49,8 +49,8 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// Returns whether an agent is suspended by name, by id, or through its account. The account is `user`
-    /// for a device, and otherwise the program called `name`.
+    /// Returns whether an agent is suspended by name, by id, or through its account. A device's account is
+    /// its `user`; any other agent's account is the app's program with the same `name`.
     pub(crate) fn is_agent_suspended(
         &self,
         agent: AgentId,

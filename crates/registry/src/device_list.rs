@@ -8,7 +8,7 @@ use crate::failure::Failure;
 /// The maximum number of a user's devices that count as active at the same time.
 pub const ACTIVE_DEVICES_MAX: usize = 5;
 
-/// How long a device stays active without being opened, in milliseconds: 30 days.
+/// How long a device counts as active after its user last opened the app on it, in milliseconds: 30 days.
 pub const ACTIVE_MS: u64 = 30 * 86_400_000;
 
 /// The maximum number of non-retired devices that a lookup returns, and likewise of retired ones. This keeps

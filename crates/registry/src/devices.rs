@@ -1,4 +1,4 @@
-//! Stores users' devices: who owns each, when it was last opened, and whether it is retired
+//! Stores users' devices: who owns each, when the app was last opened on it, and whether it is retired
 //! (docs/decisions/0065-users-in-the-registry.md). `device_list` decides which of them are active.
 
 use conclave_crypto::{AgentCard, AgentId, AgentName, UserId, agent_proof, user::device_name};
@@ -40,8 +40,8 @@ pub const RECENTLY_RETIRED_MAX: u32 = 1_000;
 /// proof.
 const RECENTLY_RETIRED_MS: u64 = (agent_proof::LIFETIME_SECONDS + 5 * agent_proof::LEEWAY_SECONDS) * 1_000;
 
-/// The window in which reopening a device is not written to the database, provided that the user has opened
-/// no other device in between.
+/// How long after a device's last-opened time is stored that further reports from it are ignored, in
+/// milliseconds, to save database writes. Applies only if the user has not used another device in between.
 const REOPENED_MS: u64 = 3_600_000;
 
 impl<S: Sql> Registry<S> {
@@ -67,7 +67,8 @@ impl<S: Sql> Registry<S> {
         )?)
     }
 
-    /// Marks the sender as its user's most recently opened device. A retired device is left unchanged.
+    /// Records that the user has just opened the app on the sending device, which makes it the user's most
+    /// recently used one. A retired device is left unchanged.
     pub(crate) fn report_opened(&self, sender: &Sender, now_ns: u64) -> Result<(), Status> {
         let agent = sender.require_agent()?;
         let user = sender.require_user()?;
@@ -220,8 +221,8 @@ impl<S: Sql> Registry<S> {
     }
 }
 
-/// Returns the time to record when a device is opened. It is always later than that of the `last` opened
-/// device, even if the clock has stalled or moved backwards.
+/// Returns the last-opened time to store for a device. It is always later than that of `last`, the user's
+/// most recently used device, even if the clock has stalled or moved backwards.
 fn opening_ms(last: Option<&StoredDevice>, now_ms: u64) -> u64 {
     last.map_or(now_ms, |last| now_ms.max(last.opened_ms + 1))
 }

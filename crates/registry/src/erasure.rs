@@ -75,8 +75,8 @@ impl<S: Sql> Registry<S> {
         let id = [blob(user)];
         let caller = CallerId::user(user);
         self.write(|| {
-            // Fail instead of retiring the device here, which would hide it from the caller, who must also
-            // erase its conversations.
+            // Fail if the user still has a device that is not retired. Retiring it here would hide it from
+            // the caller, who must also erase that device's conversations.
             if self.exists("SELECT 1 FROM device WHERE user_id = ? AND retired_ms IS NULL LIMIT 1", &id)? {
                 return Err(Failure(Status::failed_precondition(
                     "the user has a device that is not retired; end the user's login, and erase the user again",

@@ -31,8 +31,8 @@ impl<S: Sql> Registry<S> {
                     "this Registry has not issued the card to a device of the calling user",
                 ))
             })?;
-        // An erased user's device also takes this path, because its card is kept. Retrying can never succeed,
-        // so tell the device that it is retired.
+        // The card of an erased user's device is kept, so such a device is rejected here too. Retrying can
+        // never succeed, so tell the device that it is retired.
         if self.is_in_use(&card)? {
             return Err(Failure(device_retired()));
         }

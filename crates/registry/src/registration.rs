@@ -34,7 +34,8 @@ impl<S: Sql> Registry<S> {
         let request = &attempt.request;
         let stored = self.stored_answer(request)?;
         let is_granted = attempt.is_vouched_for() || self.has_name_token(attempt, now_ns)?;
-        // A retry needs no permission, because the first attempt may have used up its token.
+        // A retry of a successful registration is always permitted, because the first attempt may have used
+        // up its one-time token.
         let is_permitted = stored.is_some() || is_granted;
         // Check the rate limit before the signature, so that a flood is cheap to reject.
         let charge = if is_permitted {
@@ -46,7 +47,8 @@ impl<S: Sql> Registry<S> {
         let is_admitted = is_permitted
             || attempt.device_owner().is_some()
             || shared_token.is_none_or(|token| token.admits(attempt.admission_token.as_deref()));
-        // Both failures return the same error, so that a caller cannot tell which check failed.
+        // An invalid proof and an invalid admission token return the same error, so that a caller cannot tell
+        // which check failed.
         if !(request.is_proven_by(&attempt.proof) && is_admitted) {
             return Err(Failure(Status::unauthenticated(
                 "the proof of possession or the admission token is invalid",
@@ -217,14 +219,15 @@ pub(crate) fn is_for_devices(name: &AgentName) -> bool {
     name.as_str().starts_with(DEVICE_NAME_PREFIX)
 }
 
-/// Returns whether the request claims a principal id that does not belong to the caller. Always `false` in a
-/// deployment without users, where principals have no meaning.
+/// Returns whether the request claims a principal id (the id of the user behind an agent) that does not
+/// belong to the caller. Always `false` in a deployment without users, where principal ids have no meaning.
 fn has_foreign_principal(attempt: &RegistrationAttempt) -> bool {
     let asked = attempt.request.principal_id;
     let own = attempt.device_owner().map(UserId::principal_id);
     match attempt.login {
         Login::NotOffered => false,
-        // Let the request be refused for its missing login instead, which is the more helpful reason.
+        // A device registration without a logged-in user is rejected later for the missing login, which is
+        // the more helpful reason.
         Login::Absent | Login::Program(_) if attempt.is_for_device() => false,
         _ => asked != PRINCIPAL_ID_DEFAULT && Some(asked) != own,
     }

@@ -17,12 +17,13 @@ use prost::{
 
 use crate::moved;
 
-/// The result of a call to an object, before it is encoded or after it is decoded.
+/// The result of a call to a Durable Object, in decoded form.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answered<R = Bytes> {
     /// The encoded response, or the application's error.
     pub result: Result<R, Status>,
-    /// The latest Router instance known to the object, if any.
+    /// The latest Router instance known to the Durable Object, if any. This id changes whenever the backend
+    /// is restored.
     pub router_instance: Option<String>,
 }
 
@@ -130,8 +131,9 @@ pub(crate) fn decode_message<T: Message + Default>(message: impl Buf) -> Result<
         .map_err(|error| Status::internal(format!("failed to decode a message between objects: {error}")))
 }
 
-/// Decodes a request to an object. Fails with UNIMPLEMENTED if the request contains an unknown field at any
-/// depth, because that field might be a condition or a charge, which must not be ignored.
+/// Decodes a request to a Durable Object. Fails with UNIMPLEMENTED if the request contains an unknown field
+/// at any depth, because a newer sender may have used that field for a precondition or a usage charge, which
+/// must not be ignored.
 pub(crate) fn decode_request<T: Message + Default>(request: Bytes) -> Result<T, Status> {
     let length = request.len() - moved::count_bytes(&request);
     let decoded: T = decode_message(request)?;

@@ -42,7 +42,7 @@ pub struct Budgets {
     /// The daily budget for envelopes of every kind.
     pub all: Budget,
     /// The daily budget for envelopes that never expire, and for new topics. The envelopes of a
-    /// conversation's latest post do not count, even though retention spares them.
+    /// conversation's latest post do not count towards it, even though they are kept past their expiry.
     pub permanent: Budget,
     /// The percentage of each budget that a caller may spend on a single topic, from 1 to 100.
     pub topic_percent: u32,

@@ -82,8 +82,8 @@ pub struct Configuration {
     pub chains: ChainRoutes,
     /// MLS settings recommended to clients. The backend does not enforce them.
     pub mls: MlsAdvice,
-    /// A label for the latest storage restore, or empty. Each distinct label yields a different Router
-    /// instance.
+    /// A label that the operator changes after rolling back the deployment's storage, or empty. Each distinct
+    /// label yields a different Router instance id, which lets clients detect the rollback.
     pub restored: String,
     /// The published authentication settings. Requests are authenticated before they reach this crate
     /// (CONF-068).

@@ -1,9 +1,9 @@
-//! The rule that exempts a conversation's latest post from retention.
+//! The rule that keeps a conversation's latest post from being deleted when its retention period ends.
 //!
-//! Members lock the first proposal that they read for a position, and a lock never expires. If retention
-//! deleted that proposal, a returning member could lock a different one, and neither could ever be certified.
-//! Clients therefore write the post's position into the frame's `epoch` field, and the
-//! [sweep](crate::shard::retention) spares the envelopes with the highest epoch on each topic.
+//! Members lock the first proposal that they read for a position in the conversation, and a lock never
+//! expires. If that proposal were deleted, a returning member could lock a different one, and neither could
+//! ever be certified. Clients therefore write the post's position into the frame's `epoch` field, and the
+//! [sweep](crate::shard::retention) keeps the envelopes with the highest epoch on each topic.
 
 use conclave_envelope::mls::{ContentType, Framing};
 use conclave_proto::{
@@ -13,7 +13,9 @@ use conclave_proto::{
 use conclave_sql::{INTEGER_MAX, Row, SqlError, Value};
 use prost::Message as _;
 
-/// The epoch of an envelope, as retention sees it. The default is 0, which is never spared.
+/// The position in its conversation of the post that an envelope belongs to, read from the frame's `epoch`
+/// field. The envelopes with the highest epoch on a topic are kept past their expiry, except for the default
+/// epoch, 0.
 ///
 /// The sender chooses the value and the backend cannot verify it, so it affects only what is deleted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,7 +25,8 @@ impl Epoch {
     /// Reads the epoch from the `data` of a group message, clamped to the largest integer that a shard can
     /// store.
     ///
-    /// Returns 0 for anything but a conversation frame, so XMTP's own group messages are never spared.
+    /// Returns 0 for anything but a frame of a Conclave conversation, so XMTP's own group messages are never
+    /// kept past their expiry.
     #[must_use]
     pub fn of_frame(data: &[u8]) -> Self {
         match Framing::parse(data) {
@@ -48,8 +51,8 @@ impl Epoch {
         }
         match ClientEnvelope::decode(envelope.body.clone()).map(|decoded| decoded.payload) {
             Ok(Some(Payload::GroupMessage(message))) => Self::of_frame(&message.data),
-            // Expected: admission assigns this retention class only to group messages that it has decoded
-            // successfully.
+            // Expected: decoding cannot fail here, because the `Conversation` retention class is assigned
+            // only to group messages that were decoded successfully when they were published.
             _ => Self::default(),
         }
     }

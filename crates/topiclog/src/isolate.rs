@@ -28,7 +28,8 @@ pub struct Isolate {
     chains: Rc<dyn Chains>,
     /// The process's quotas. Initialised on the first call, when the configuration is available.
     pub(crate) quotas: OnceCell<Quotas>,
-    /// The shard count to route by. `None` while the configured count is the best guess.
+    /// The deployment's shard count, as learned from an object that rejected a request routed by the wrong
+    /// count. While this is `None`, requests are routed by the configured count.
     pub(crate) shard_count: Cell<Option<u32>>,
 }
 

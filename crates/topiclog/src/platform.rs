@@ -248,8 +248,8 @@ pub trait ObjectPlatform: Platform {
     /// The object's folder in the deployment's bucket.
     type Bucket: Bucket;
 
-    /// Returns the bucket folder of the shard `lender`, or this object's own folder if `lender` is `None`.
-    /// Returns `None` if no bucket is bound.
+    /// Returns this object's folder in the deployment's bucket or, if `lender` is given, the folder of the
+    /// shard with that index. Returns `None` if no bucket is bound.
     fn bucket(&self, lender: Option<u32>) -> Option<Self::Bucket>;
 
     /// Returns the memory pool common to all objects that share memory with this one. The first of them to

@@ -22,8 +22,8 @@ impl HttpUrl {
     /// Parses a URL whose path, query and fragment may contain any printable characters except a backslash.
     ///
     /// # Errors
-    /// Fails if the URL is empty or longer than [`URL_CHARS_MAX`], contains a forbidden character, has another scheme, or
-    /// has an origin that [`Origin::of`] rejects.
+    /// Fails if the URL is empty or longer than [`URL_CHARS_MAX`], contains a forbidden character, has
+    /// another scheme, or has an origin that [`Origin::of`] rejects.
     pub fn parse(text: &str) -> Result<Self, UrlError> {
         if text.is_empty() || text.chars().nth(URL_CHARS_MAX).is_some() {
             return Err(UrlError::Length);
@@ -42,7 +42,8 @@ impl HttpUrl {
         })
     }
 
-    /// Parses the URL of a service that the operator configures, which must be sent exactly as it was written.
+    /// Parses the URL of a service that the operator configures, which must be sent exactly as it was
+    /// written.
     ///
     /// # Errors
     /// Fails like [`parse`](Self::parse), and also if the URL is not ASCII or has a fragment.
@@ -69,7 +70,8 @@ impl HttpUrl {
         &self.origin
     }
 
-    /// Returns the path, query and fragment as they were written. The result is empty if the URL is a bare origin.
+    /// Returns the path, query and fragment as they were written. The result is empty if the URL is a bare
+    /// origin.
     #[must_use]
     pub fn after_origin(&self) -> &str {
         &self.text[self.origin_end..]

@@ -1,9 +1,10 @@
 //! Strict parsing of the URLs and origins that the backend's settings and callers supply.
 //!
-//! The backend makes security decisions from a URL's host, but the runtime or a client parses the same text again when it
-//! connects. If two parsers disagreed, a URL could pass the check for one host and reach another. This crate therefore
-//! parses with the [`url`] crate, which implements the WHATWG URL Standard, and then rejects every unusual spelling of the
-//! host that the standard would have normalised, such as `127.1` or `a%2eexample`.
+//! The backend makes security decisions from a URL's host, but the runtime or a client parses the same text
+//! again when it connects. If two parsers disagreed, a URL could pass the check for one host and reach
+//! another. This crate therefore parses with the [`url`] crate, which implements the WHATWG URL Standard, and
+//! then rejects every unusual spelling of the host that the standard would have normalised, such as `127.1`
+//! or `a%2eexample`.
 //!
 //! - [`Origin`] is a scheme, host and port. It decides whether a host is loopback or a public domain.
 //! - [`HttpUrl`] is a complete `http` or `https` URL.
@@ -18,7 +19,8 @@ pub use self::{
 
 /// The reason that a URL was rejected.
 ///
-/// Each message is worded to follow the name of a variable or field. None quotes the URL, which may contain a secret.
+/// Each message omits its subject, so that the name of a configuration variable or field can be prepended.
+/// None quotes the URL, which may contain a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UrlError {
     /// The URL is empty, or longer than [`URL_CHARS_MAX`].

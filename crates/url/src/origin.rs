@@ -11,8 +11,9 @@ const DOMAIN_BYTES_MAX: usize = 253;
 
 /// A scheme, host and port, such as `https://app.example:8443`.
 ///
-/// Any scheme is allowed, because browser extensions and packaged apps have origins such as `capacitor://localhost`. Origins
-/// compare and display as browsers send them: in lower case, and without the scheme's default port.
+/// Any scheme is allowed, because browser extensions and packaged apps have origins such as
+/// `capacitor://localhost`. Origins compare and display as browsers send them: in lower case, and without the
+/// scheme's default port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
     scheme: String,
@@ -24,12 +25,14 @@ impl Origin {
     /// Returns the origin of an absolute URL, ignoring its path, query and fragment.
     ///
     /// # Errors
-    /// Fails if the URL is relative or contains credentials, or if its scheme, host or port is invalid or unusually spelled.
+    /// Fails if the URL is relative or contains credentials, or if its scheme, host or port is invalid or
+    /// unusually spelled.
     pub fn of(url: &str) -> Result<Self, UrlError> {
         Self::split(url).map(|(origin, _)| origin)
     }
 
-    /// Returns the origin of an absolute URL and the text that follows it, which is empty or starts with `/`, `?` or `#`.
+    /// Returns the origin of an absolute URL and the text that follows it, which is empty or starts with `/`,
+    /// `?` or `#`.
     pub(crate) fn split(text: &str) -> Result<(Self, &str), UrlError> {
         let url = Url::parse(text).map_err(|error| match error {
             ParseError::RelativeUrlWithoutBase => UrlError::Scheme,
@@ -55,8 +58,8 @@ impl Origin {
         Ok((origin, rest))
     }
 
-    /// Removes this origin from the start of `text`. Fails unless `text` spells it in the standard way, apart from the case
-    /// of the host and an explicit default port.
+    /// Removes this origin from the start of `text`. Fails unless `text` spells it in the standard way, apart
+    /// from the case of the host and an explicit default port.
     fn strip_from<'a>(&self, text: &'a str, port: Option<u16>) -> Result<&'a str, UrlError> {
         let scheme = format!("{}://", self.scheme);
         let rest = text.strip_prefix(&scheme).ok_or(UrlError::Scheme)?;
@@ -107,7 +110,8 @@ impl Origin {
         }
     }
 
-    /// Returns whether the host is certain to be this machine: `localhost`, an address in `127.0.0.0/8`, or `[::1]`.
+    /// Returns whether the host is certain to be this machine: `localhost`, an address in `127.0.0.0/8`, or
+    /// `[::1]`.
     ///
     /// Subdomains such as `a.localhost` do not count, because some resolvers look them up in the DNS.
     #[must_use]
@@ -119,7 +123,8 @@ impl Origin {
         }
     }
 
-    /// Returns the host if it could be a public domain name. Only the DNS can tell which address such a name leads to.
+    /// Returns the host if it could be a public domain name. Only the DNS can tell which address such a name
+    /// leads to.
     ///
     /// Returns `None` for IP addresses, for names with a single label, and for subdomains of `localhost`.
     #[must_use]
@@ -149,7 +154,8 @@ impl fmt::Display for Origin {
     }
 }
 
-/// Returns whether `name` is a domain name of up to 253 bytes, whose labels consist of ASCII letters, digits, `-` and `_`.
+/// Returns whether `name` is a domain name of up to 253 bytes, whose labels consist of ASCII letters, digits,
+/// `-` and `_`.
 ///
 /// Internationalised names must be in their Punycode form. A trailing dot is not allowed.
 #[must_use]

@@ -69,8 +69,8 @@ impl Driver {
         }
         let row = |(id, name, router_ms): (ConversationId, String, u64)| {
             let address = self.address_after(step, &id)?;
-            // A group's address can be long, so the key uses only its first name. The post's hash already
-            // covers the conversation id.
+            // A group's address (a comma-separated list of names) can be long, so the key uses only the first
+            // name in it. The post's hash already covers the conversation id.
             let start = address.split(',').next()?;
             Some((
                 Key::new([SCOPE, start, name.as_str()]),

@@ -49,7 +49,8 @@ impl Handle {
 
 impl Handle {
     /// Builds the choice that admits the invitation at `address`, or returns `None` if there is no such
-    /// invitation. Pins no agent cards, because an app's admission rule may let in any number of strangers.
+    /// invitation. Does not pin (remember) the members' agent cards, because an app's admission rule may let
+    /// in any number of strangers.
     async fn admission(&self, address: String) -> Result<Option<Choice>, Failure> {
         let members = self.at_address(address, |driver, address| {
             Some(driver.invitation_at(address)?.membership.clone())

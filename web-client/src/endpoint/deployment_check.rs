@@ -37,10 +37,11 @@ const OVERTAKING_MAX: u32 = 64;
 
 /// The state of the driver's checks that the deployment still has the pinned Registry key.
 pub(super) struct DeploymentCheck {
-    /// Whether the next Router instance can skip the check, because the Registry has just issued the agent's
-    /// card.
+    /// Whether the next Router instance can be accepted without checking the Registry's key, because the
+    /// Registry has just issued this agent's card.
     is_confirmed: bool,
-    /// The latest Router instance, and the task that checks its deployment.
+    /// The latest Router instance, and the task that checks whether it belongs to the same deployment, by
+    /// comparing the Registry's key with the pinned key.
     instance: Option<(RouterInstanceId, Scope)>,
     /// The in-flight fetch of the Registry's keys: a channel that closes when the fetch ends, and the number
     /// of envelopes processed in the meantime.

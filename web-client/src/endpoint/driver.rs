@@ -166,7 +166,8 @@ impl Driver {
                 }
                 if self.on_message(message)?.is_break() {
                     self.commit().await?;
-                    // The journal is already durable, so a failed flush loses nothing.
+                    // The changes are already durable in the store's journal, so failing to flush them to the
+                    // tables loses nothing.
                     if let Err(failure) = self.store.flush().await {
                         self.observer.log_failure("flushing the journal", failure.into());
                     }
@@ -458,7 +459,8 @@ impl Driver {
                 }
             };
             if let SendOutcome::RouterRestarted { router_instance_id } = outcome {
-                // The stream may still be connected to the old instance.
+                // The subscription may still be connected to the old Router instance, in which case it must
+                // reconnect.
                 feeds.saw_instance(router_instance_id);
             }
             inbox.send(Message::Input(Input::SendOutcome { attempt, outcome }));

@@ -17,9 +17,9 @@ use crate::verifier::is_timestamp_of;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Signs the conversation's head, and returns it with the other members' responses to requests made since
-    /// `since_ms` (`SignedHeads` in `ts/wasm/results.ts`). Also asks the members whose bits are set in
-    /// `member_mask` to sign their heads.
+    /// Signs the conversation's head for an export, and asks the members whose bits are set in `member_mask`
+    /// to sign their heads too. Returns the local signature together with the other members' responses to any
+    /// such requests made since `since_ms` (`SignedHeads` in `ts/wasm/results.ts`).
     #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').SignedHeads")]
     pub async fn sign_head(
         &self,

@@ -167,8 +167,9 @@ impl Handle {
     /// Pins the card of the agent at `address`, and returns the principal id (hashed user id) of its user.
     /// Returns an empty string if the agent is not a device, or `None` if it is not registered.
     ///
-    /// A device's name is derived from its id, so no other card can have that name. If the device has already
-    /// started a direct conversation, its card is therefore taken from there without a Registry lookup.
+    /// If the device has already started a direct conversation, its card is taken from that conversation
+    /// without a Registry lookup. This is safe because a device's name is derived from its id, so no other
+    /// card can have that name.
     pub async fn principal(&self, address: String) -> Result<Option<String>, Failure> {
         let name = address
             .strip_prefix("agent:")

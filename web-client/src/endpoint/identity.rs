@@ -53,7 +53,8 @@ pub(crate) struct Identity {
     pub(crate) is_new: bool,
 }
 
-/// The local agent before its card has been verified. It can be loaded without the Registry's key.
+/// The local agent's key and registration state, before its agent card has been verified. It can be loaded
+/// without the Registry's key.
 pub(crate) struct Applicant {
     row: AgentRow,
     user: Option<PrincipalId>,

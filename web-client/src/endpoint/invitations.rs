@@ -31,8 +31,8 @@ impl Handle {
             return self.list_summaries(summaries::invitation).await;
         }
         self.with_driver(|driver| {
-            // The engine keeps a group that has already started even after its initiator is blocked. Hide its
-            // invitation, because blocking was the user's decision on it.
+            // The engine keeps a group that has already started even after its initiator is blocked. Hide
+            // that group's invitation, because the user has already answered it by blocking the initiator.
             let invitations = driver
                 .engine
                 .pending_invitations()

@@ -1,5 +1,5 @@
-//! Reports the keys seen for each agent name, and stops using the local agent's key when the agent moves to
-//! another store. The rest is in `ts/hosts/keys`.
+//! Reports the public keys seen for each agent name, and stops using the local agent's key when the agent
+//! moves to another store. The TypeScript side of both features is in `ts/hosts/keys`.
 
 use conclave_conversation::address::agent_address;
 use conclave_conversation::values::ConversationId;

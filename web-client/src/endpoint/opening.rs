@@ -158,7 +158,8 @@ pub(crate) async fn open(
     driver.update_standings();
     driver.report_invitations();
     driver.store.mark_started().await?;
-    // Save the server address only now, so that a store that fails to open is left unchanged.
+    // Save the server address only after opening has succeeded, so that a store that fails to open is left
+    // unchanged.
     if let Some(addresses) = addresses {
         addresses.write(&driver.store).await?;
     }

@@ -97,7 +97,8 @@ impl ProgressTracker {
         self.posts.retain(|(of, ..), _| of != id);
     }
 
-    /// Tracks the posts that `transitions` record or lock, and returns their keys.
+    /// Starts tracking each post that `transitions` store, either as a new local post or as a locked
+    /// proposal, and returns the keys of those posts.
     pub(crate) fn see_transitions(&mut self, transitions: &[Transition]) -> Vec<PostKey> {
         transitions
             .iter()

@@ -40,7 +40,8 @@ impl Handle {
             Some(content) => (Some(content), false),
             None => (self.certified_content(conversation_id, post_id).await?, true),
         };
-        // The post is neither pending nor certified if its commit has just failed.
+        // `content` is `None` if the commit that should have stored the post has just failed, because the
+        // post is then neither pending nor certified.
         let found = |content| {
             to_js(&json!({
                 "postId": post_id.to_string(),

@@ -50,8 +50,9 @@ impl Handle {
         Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
     }
 
-    /// Returns whether closing now would leave a message unsent, or interrupt a send before its post is
-    /// stored. Messages held back by a recovery count only if `with_retained` is set.
+    /// Returns whether closing the endpoint now would leave a message unsent, or interrupt a send before its
+    /// post is stored. Messages that are held back while their conversation is recovering count only if
+    /// `with_retained` is set.
     pub async fn has_unsent(&self, with_retained: bool) -> Result<bool, Failure> {
         if self.is_looking_up() {
             return Ok(true);

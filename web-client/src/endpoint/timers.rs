@@ -81,7 +81,7 @@ mod tests {
         assert_eq!(timers.due(999), []);
         assert_eq!(timers.due(3_600_000), [id(1), id(2), id(0)]);
         assert_eq!(timers.due(3_600_000), []);
-        // A new timer counts from the late firing.
+        // A timer that is set after the overdue ones have fired still fires at its own deadline.
         timers.set(id(1), 3_602_000);
         assert_eq!(timers.due(3_601_999), []);
         assert_eq!(timers.due(3_602_000), [id(1)]);

@@ -20,9 +20,10 @@ impl Driver {
         }
     }
 
-    /// Emits an event for a post's originally announced content, if different content has replaced it. Call
-    /// this before `report_post`. Otherwise a member that reads a post notice and its replacement in one
-    /// batch would never report what the other members saw.
+    /// Emits an event with the content that a post's author originally announced, if different content has
+    /// since replaced it. Call this before `report_post`. Otherwise a member that reads both the announcement
+    /// (the post notice) and its replacement in one batch would never report the original content, which the
+    /// other members saw.
     pub(super) fn report_replaced_notice(&self, key: &PostKey, effects: &[Effect]) {
         if let Some(notice) = self.progress.replaced_notice(key, effects)
             && let Some(membership) = self.engine.membership(&key.0)

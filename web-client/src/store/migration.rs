@@ -52,8 +52,9 @@ pub(super) async fn migrate(
     Ok(watched)
 }
 
-/// Prepares for a migration by checking the outbox and creating the backup. Returns the writes that flush the
-/// journal, whose entries would otherwise shadow the migrated rows.
+/// Prepares for a migration by checking that this release can still send the messages in the outbox, and by
+/// creating the backup. Returns the writes that flush the journal to the tables, because its entries would
+/// otherwise shadow the migrated rows.
 async fn prepare(name: &str, connection: &Connection) -> Result<Vec<Write>, StoreFailure> {
     let journal = read_tables(connection, vec![Table::Journal.name()]).await?;
     let live = ReadThroughRows::new(snapshot_of(journal))?;

@@ -108,8 +108,9 @@ impl HostStore {
         tables.retain(|table| {
             ![journal, Table::CertifiedRecords.name(), Table::Summaries.name()].contains(table)
         });
-        // Each table is read in its own transaction, so read the journal first. It holds the fence (a commit
-        // counter), which then exposes any commit made during the other reads.
+        // Each table is read in its own transaction, so another writer could commit in between. Read the
+        // journal first, because it holds the commit counter: any such commit then leaves our copy of the
+        // counter stale, which our next commit detects.
         let mut read = read_tables(&self.connection, vec![journal]).await?;
         read.extend(read_tables(&self.connection, tables).await?);
         let live = MirroredRows::new(snapshot_of(read))?;

@@ -50,7 +50,8 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
         for message in messages.by_ref().take(run.len()) {
             digests.push(match is_unchanged {
                 Some(true) => message.digest(),
-                // A mismatched digest tells the engine that the Router altered the envelope.
+                // The Router altered the envelope. Report this to the engine with an all-zero digest, which
+                // will not match the message.
                 Some(false) => SignedMessageDigest::from_bytes([0; 32]),
                 None => return Ok(SendOutcome::TransportFailure),
             });

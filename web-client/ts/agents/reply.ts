@@ -64,7 +64,8 @@ export class Replier {
     const at = await endpoint.checkedNow();
     const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
-      // Expected: another tab replied first, and its handler returned different content.
+      // Expected: `idempotency-conflict` if another tab has already replied to this message with different content.
+      // That reply stands.
       if (!hasCode(thrown, "idempotency-conflict")) throw thrown;
     });
     onStored(content);
@@ -72,8 +73,9 @@ export class Replier {
 }
 
 /**
- * Returns whether the handler gave `reply` a context of its own. A context that was merely echoed from the incoming
- * message does not count, because it describes what the sender has seen rather than what this agent has seen.
+ * Returns whether the handler attached its own context (the record of which posts its author has seen) to `reply`. A
+ * context that was merely copied from the incoming message does not count, because it describes what the sender has
+ * seen rather than what this agent has seen.
  */
 function hasOwnContext(reply: Content, { content }: Message): boolean {
   const context = readContext(reply);

@@ -88,7 +88,10 @@ export class Server {
   readonly #endpoint: Endpoint;
   readonly #judge: Judge;
   readonly #reader: PostReader;
-  /** The conversations in which a reply is held back because they have too many uncertified posts. */
+  /**
+   * The conversations that have too many uncertified posts to accept another, so that a reply to them is being held
+   * back.
+   */
   readonly #full = new Set<string>();
   readonly #handler: MessageHandler;
   readonly #options: ServeOptions & Hosting;

@@ -47,8 +47,9 @@ export async function addressWith(
   const found = await abortable(Promise.all(others.map(find)), options.signal);
   const { address, sharedAddress } = addressesOf(groupOf(found.map(({ agent }) => agent)), endpoint.address);
   checkMembership(sharedAddress, found, endpoint);
-  // Let the conversation's view skip its initial device lookup, unless the caller passed a device directly: that device
-  // may have been resolved from the store without a lookup.
+  // The users' devices have just been looked up, so let the conversation's view skip its own initial lookup. This does
+  // not apply if the caller passed a device address, which may have been resolved from the store without querying the
+  // Registry.
   if (others.every((party) => isUser(party) || !looksLikeDevice(party))) directory.noteLookedUp(address);
   return sharedAddress;
 }

@@ -53,7 +53,8 @@ function startParts(endpoint: Endpoint): ClientParts {
   const directory = new Directory(endpoint, cache, closed);
   const judge = new Judge(endpoint, directory, cache);
 
-  // The views use a separate cache, so that a long conversation list cannot evict entries that the `Judge` needs.
+  // The views use a separate cache, so that a long conversation list cannot evict the entries that the `Judge` needs to
+  // check the devices of posts' authors.
   const values = new ValueCache(endpoint);
   const recollectionChanges = new Changes();
   const changes = new Changes();

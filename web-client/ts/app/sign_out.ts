@@ -31,8 +31,10 @@ export class SignOut {
 
   /**
    * Waits until all of this agent's posts have been published, and then calls `retire`. Ignores posts in conversations
-   * that have ended, and posts that an earlier sign-out attempt has warned about. From then on, sends are rejected in
-   * every tab, unless `retire` fails.
+   * that have ended, and posts that an earlier sign-out attempt has warned about.
+   *
+   * It waits twice: first while new sends are still allowed, and then with sends rejected in every tab. Sends stay
+   * blocked afterwards, unless the sign-out fails.
    *
    * @throws `delivery-pending` if either of the two waits times out after 10 seconds or a send fails; otherwise the
    *   error from `retire`, or the signal's reason.

@@ -58,7 +58,8 @@ export class Poller {
   }
 
   /**
-   * Reads every topic up to its head. Returns whether the paged query found new envelopes; key packages do not count.
+   * Reads every subscribed topic up to its newest envelope. Returns whether any new envelopes were found, not counting
+   * key packages.
    */
   async #round(): Promise<boolean> {
     const attempt = this.#attempt;

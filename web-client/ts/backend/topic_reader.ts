@@ -23,7 +23,9 @@ import type { Limits, StoredEnvelope } from "./types.js";
  */
 const MUTE_SOCKETS_MAX = 2;
 
-/** A newly received envelope, with the registration that its topic had when it arrived. */
+/**
+ * A newly received envelope, with the `Registration` (per-topic subscription state) that its topic had when it arrived.
+ */
 export interface Received {
   readonly stored: StoredEnvelope;
   readonly registration: Registration;

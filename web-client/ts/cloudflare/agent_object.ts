@@ -394,7 +394,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const agent = new AwakeAgent(this.#schedule, this.ctx.storage, this.#timers, {
       onMessage: (message, context) => this.onMessage?.(message, context),
       onTimer: async (name, context) => {
-        // A deploy may have removed the method.
+        // A stored timer can outlive `onTimer`, which a later deploy may have removed from the app's class.
         if (this.onTimer === undefined) throw noTimerHandler();
         await this.onTimer(name, context);
       },

@@ -60,7 +60,7 @@ export interface Opened {
   readonly webhook: WebhookTarget;
   readonly budget: ReplyBudget;
   readonly upkeep: Upkeep;
-  /** Whether the `accept` option is `"all"`. */
+  /** Whether the agent accepts every invitation, that is, whether its `accept` option is `"all"`. */
   readonly admitsAll: boolean;
   /** The maximum number of concurrent calls to the app's `onMessage` and `onTimer`. */
   readonly concurrency: number;
@@ -305,8 +305,9 @@ export class AwakeAgent {
   }
 
   /**
-   * Runs `#quiet` with a deadline. Throws if the agent is closing, or if at the deadline it is only waiting for a
-   * deployment that is unreachable or is refusing it at a limit.
+   * Waits for the agent to become idle, like `#quiet`, but resolves with `false` after `OFFLINE_WAIT_MS_MAX`. Throws if
+   * the agent is closing, or if by that deadline it is only waiting for a deployment that is unreachable or is
+   * throttling it.
    */
   async #waitForQuiet(opened: Opened): Promise<boolean> {
     const closing = this.#closing.signal;

@@ -26,8 +26,9 @@ interface OpenAgent {
 export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Erasure): Promise<Erased> {
   const forgotten = await forgetConversations(agent, erasure);
   if (!forgotten.isDone) return forgotten;
-  // A former agent's store is never reopened, so it can only be deleted as a whole. Requiring at least one device
-  // prevents a mistyped user id from destroying it.
+  // The store of an agent that previously ran in this object is never reopened, so the user can be erased from it only
+  // by deleting all of it. Do that only if the user has at least one device, so that a mistyped user id cannot destroy
+  // the store.
   const lineage = new StoredLineage(storage);
   if (erasure.devices.length > 0 && lineage.deletionDueAt < Infinity) {
     lineage.deleteSome();

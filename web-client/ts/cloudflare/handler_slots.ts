@@ -41,7 +41,8 @@ export class HandlerSlots {
   }
 
   async #start<T>(signal: AbortSignal, handler: () => Promise<T>): Promise<T> {
-    // Wait for the abort, because rejecting immediately would be reported as a failure of the message or timer.
+    // The agent is closing, so do not start the handler. Reject only once the signal aborts, because an earlier
+    // rejection would be reported as a failure of the message or timer.
     if (this.#isDraining) throw await whenAborted(signal);
     const running = handler();
     this.#running.add(running);

@@ -88,8 +88,8 @@ async function answerCall(
     const agent = agents.getByName(caller.agent) as AgentStub;
     return await (call === "health" ? answerHealth(request, agent) : answerErase(request, agent));
   } catch (thrown) {
-    // This usually means that the object was reset. Only authenticated callers reach this log message, so strangers
-    // cannot exhaust its rate limit.
+    // An exception here usually means that the Durable Object was reset. It is safe to log, because only authenticated
+    // callers get this far, so strangers cannot exhaust the log's rate limit.
     return workerFailure("call to the agent failed", thrown);
   }
 }

@@ -45,8 +45,8 @@ export class Upkeep {
   }
 
   #reportDueAt(): number {
-    // The warning advises deploying a successor. That has already been done, and the former store will be deleted
-    // before its space is needed.
+    // Skip the low-storage warning while a former agent's store is awaiting deletion. The warning advises deploying a
+    // successor agent, which has already been done, and the former store will be deleted before its space is needed.
     if (this.#lineage.deletionDueAt < Infinity) return Infinity;
     return reportDueAt(this.#storage.sql.databaseSize, this.#storage.kv.get<number>(REPORTED_KEY) ?? 0);
   }

@@ -32,8 +32,8 @@ function differs(before: Listing, after: Listing, address: Address): boolean {
 
 async function listingOf(endpoint: Endpoint): Promise<Listing> {
   const [, conversations, invitations, contacts] = await Promise.all([
-    // Start view events here because every view awaits this read, even after missed events. Anything that a view reads
-    // afterwards is therefore kept up to date.
+    // Subscribe to view events here, because every view waits for this listing before it reads anything else, including
+    // after missed events. Whatever a view reads afterwards is therefore kept up to date.
     endpoint.startViewEvents(),
     endpoint.conversations(),
     endpoint.invitations(),

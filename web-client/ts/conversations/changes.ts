@@ -16,8 +16,8 @@ export function only(changed: Address): Affected {
 
 /**
  * A change to a conversation's history: the event that describes it, or `unknown` if the history must be reloaded from
- * the store. Watchers receive none if only something else changed, such as an uncertified post, a member or the unread
- * state.
+ * the store. Watchers are called without a `HistoryChange` if the history itself is unchanged, as when only an
+ * uncertified post, a member or the unread state has changed.
  */
 export type HistoryChange = ViewEvent | "unknown";
 

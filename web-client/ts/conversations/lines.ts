@@ -41,7 +41,10 @@ export class Lines {
   readonly #lines = new Map<Address, Line>();
   /** The conversations' persisted sort positions by storage key, as of the first read. */
   #stored: ReadonlyMap<string, Latest> | undefined;
-  /** The source from which the cached lines were read. */
+  /**
+   * The `Source` (the interface to the store) from which the cached list entries were read. It changes once the store
+   * has been verified at startup.
+   */
   #source: Source | undefined;
 
   constructor(services: Services) {
@@ -74,14 +77,15 @@ export class Lines {
       summaries.push(summary);
       onProgress(summaries);
     }
-    // The early source omits some conversations, so wait for the complete one before reporting an empty list.
+    // While the store is still being verified, `source` omits some conversations, so wait for the complete source
+    // before reporting an empty list.
     if (section === "known" && summaries.length === 0 && source !== (await sources.complete()))
       return this.read(section, limit, onProgress);
-    // Wait for any pending refresh of the listing, so that a conversation forgotten in the meantime is marked stale
-    // before positions are stored.
+    // Wait for any pending refresh of the set of conversations, so that one deleted in the meantime is marked stale and
+    // its sort position is not stored again.
     await sources.current().listing();
-    // Skip the top line, which is read at every startup anyway, so that posts to a conversation that stays on top cause
-    // no writes.
+    // Store the sort positions, except that of the first conversation, which is read at every startup anyway. Posts to
+    // a conversation that stays at the top of the list then cause no writes.
     for (const line of sorted.slice(1)) if (line.hasUnstoredPosition) await line.storePosition();
     return summaries;
   }
@@ -105,8 +109,8 @@ export class Lines {
   async #linesOf(source: Source, { posts, invitations }: Listing): Promise<Line[]> {
     const { endpoint } = this.#services;
     const stored = (this.#stored ??= new Map(await endpoint.values.list<Latest>(LATEST)));
-    // The previous source may have sorted its lines without their uncertified posts, so start again from the stored
-    // positions.
+    // The source changes once the store has been verified. List entries read before then may have been sorted without
+    // their uncertified posts, so start again from the stored sort positions.
     if (source !== this.#source) this.#lines.clear();
     this.#source = source;
     // The conversations with uncertified posts.
@@ -204,7 +208,7 @@ class Line {
       await endpoint.opened;
       return endpoint.log.onFailure("reading a conversation", { conversation: address })(thrown);
     });
-    // Estimate: the time only affects which post is shown.
+    // Estimate: an approximate current time is enough, because it only affects which post the list shows.
     const last = loaded && lastOf(loaded.rows, endpoint.now());
     // Previewed posts (those that the endpoint has not read yet) have no arrival time to sort by.
     if (loaded?.preview.length === 0) await this.#place(loaded, last);
@@ -236,7 +240,8 @@ class Line {
    */
   async #place({ rows, total }: LoadedPage<RowHeader>, last: RowHeader | undefined): Promise<void> {
     const { endpoint } = this.#services;
-    // Estimate: the time only affects the order of the list, which must not wait for the deployment.
+    // Estimate: an approximate current time is enough, because it only affects the order of the list, which must not
+    // wait for the server's clock to be fetched.
     const after = (before: Latest | undefined) => latestAfter(before, last, total, endpoint.now());
     const latest = after(this.#latest);
     const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);
@@ -250,7 +255,8 @@ class Line {
   /** Persists the conversation's sort position if it has changed. Never rejects. */
   async storePosition(): Promise<void> {
     const after = this.#unstored;
-    // A stale line's conversation may have been forgotten, which only the next read can determine.
+    // Do not store the position of a stale entry. Its conversation may have been deleted, and only the next read can
+    // tell.
     if (after === undefined || this.#state === "stale") return;
     const { endpoint, directory } = this.#services;
     const latest = this.#latest;

@@ -83,7 +83,8 @@ function keepFields(previous: Fields, next: Fields): Fields {
     const value = keepUnchanged(earlier, next[name]);
     isSame &&= earlierNames[at] === name && value === earlier;
     if (value === next[name]) continue;
-    // Every name is an own property of the copy, so even `__proto__` is assigned like any other.
+    // Copy `next` on the first change. The copy has every key as an own property, so even a key named `__proto__` is
+    // safe to assign below.
     if (kept === next) kept = { ...next };
     kept[name] = value;
   }

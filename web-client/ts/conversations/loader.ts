@@ -36,7 +36,10 @@ export interface LoadedPage<R> {
   readonly rows: readonly R[];
   /** The certified posts in the loaded window, including those without a row. */
   readonly entries: readonly HistoryEntry[];
-  /** The posts just before the window that were read in order to check or quote a post that a row refers to. */
+  /**
+   * The posts just before the loaded range, which were read only because a row refers to an older post that must be
+   * checked or quoted.
+   */
   readonly earlier: readonly HistoryEntry[];
   readonly hasOlder: boolean;
   readonly hasNewer: boolean;
@@ -109,8 +112,8 @@ export class ConversationLoader {
   }
 
   /**
-   * Like `read`, but for a caller that concatenates pages. A page's first rows then follow other posts, so enough
-   * earlier posts are loaded to compare them with.
+   * Loads a page like `read`, but for a caller that concatenates pages. Also loads the preceding posts, back to one by
+   * a different author, so that the page's first rows can be checked against the posts that will appear above them.
    */
   readJoinable(source: Source, move: Move): Promise<LoadedPage<Row>> {
     return this.#read(source, move, async (posts, facts) => {
@@ -145,14 +148,16 @@ export class ConversationLoader {
     // A post in `uncertified` may since have been certified at a position before the window. It would get a row at the
     // end and appear reordered, so read again.
     if (hasJumped && !uncertified.every(isUncertifiedIn(endpoint.state, address))) {
-      // Without a subscriber, no event has delivered that post to the cache.
+      // Invalidate the cached posts, because a view without a subscriber receives no events, so the newly certified
+      // post may be missing from the cache.
       this.#pages.invalidate();
       return this.#read(source, "stay", rowsOf);
     }
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
     const all = inOrder(entries, hasNewer ? [] : uncertified);
-    // A device may be accepted during this read, and its rows and their unread count must appear in the same snapshot.
+    // Filter out unaccepted devices' posts using the same `members` as the unread count below. A device may be accepted
+    // during this read, and its rows and their unread count must appear in the same snapshot.
     const posts = readable(all, members);
     const checks = await source.check(address, posts);
     // Previewed posts are not stored yet, so they have no arrival time to look up.

@@ -15,14 +15,18 @@ import type { Excerpt, Source } from "./source.js";
 /** A position beyond the end of any history. Reading from it returns the history's length without any posts. */
 const PAST_THE_END = 2 ** 32 - 1;
 
-/** How many pages the window may fall behind before it is reset to the last page. */
+/**
+ * How many pages of new posts the loaded range may be missing before the cache stops catching up and jumps to the last
+ * page.
+ */
 const PAGES_BEHIND_MAX = 10;
 
 /** How many of a history's latest posts can still gain signatures. Matches the engine's `RETAINED_ACTIONS_MAX`. */
 const UNSETTLED_POSTS = 4;
 
 /**
- * The bounds on how many posts are read at a time before the window. Within them, each read doubles the number loaded.
+ * The minimum and maximum batch size for reading the posts that precede the loaded range. Within these bounds, each
+ * batch doubles the number of such posts.
  */
 const EARLIER_STEP = { min: 8, max: 64 };
 
@@ -50,7 +54,10 @@ function joined(entries: readonly HistoryEntry[], added: readonly HistoryEntry[]
   return next < 0 ? entries : [...entries, ...added.slice(next)];
 }
 
-/** Appends new posts, and replaces those that have gained a signature. Returns `undefined` if a post is missing. */
+/**
+ * Returns a copy of `before` with `updates` applied: new posts are appended, and posts that have gained a signature are
+ * replaced. Returns `undefined` if the updates skip a position, which means that a post was missed.
+ */
 function updated(before: Excerpt, updates: Iterable<HistoryEntry>): Excerpt | undefined {
   const entries = before.entries.slice();
   let { total } = before;

@@ -92,7 +92,7 @@ export class People {
 
   /**
    * Returns whether, according to the stored device lists, every other device in a conversation is in good standing.
-   * Nothing more is known while the store is still being checked.
+   * Used while the store is still being verified at startup, when those lists are the only information available.
    */
   async areStoredAsOk(address: Address): Promise<boolean> {
     const isOk = async (agent: AgentAddress): Promise<boolean> => {
@@ -147,8 +147,8 @@ export class People {
    */
   async check(address: Address, posts: readonly ShownPost[]): Promise<Map<ShownPost, DeviceCheck>> {
     const checks = new Map<ShownPost, DeviceCheck>();
-    // Check the last certified post even if a later announced one has passed, because only the result for a certified
-    // post is persisted.
+    // Track certified and uncertified posts separately, so that an author's last certified post is checked even if a
+    // later uncertified one has passed. Only the result for a certified post is persisted.
     const cleared = { certified: new Set<AgentAddress>(), announced: new Set<AgentAddress>() };
     const others = this.#otherDevicesIn(address);
     for (const post of posts.toReversed()) {
@@ -171,8 +171,8 @@ export class People {
       this.#rechecks.note(post.author, result);
       return result.device;
     });
-    // Render an uncertified post immediately from the stored device list. If the judge's lookup changes that list, the
-    // views reload.
+    // For an uncertified post, return the status from the stored device list without waiting for the Registry. If the
+    // lookup started above changes that list, the views reload.
     if (!("position" in post)) return device;
     // Fall back to the stored device list if the Registry does not respond in time.
     return (await judging) ?? device;

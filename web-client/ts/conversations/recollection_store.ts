@@ -34,11 +34,11 @@ export class RecollectionStore {
   readonly #address: Address;
   readonly #writes = new CoalescingTask(() => this.#write());
   #current = new Recollection();
-  /** The recollection that this tab last read from or wrote to the store. */
+  /** The record of shown posts as this tab last read it from the store or wrote it there. */
   #stored = this.#current;
   /**
-   * Whether a write is in flight. A concurrent read is ignored because their order is unknown, and another read follows
-   * the write.
+   * Whether a write is in flight. The result of a concurrent read is ignored, because it may be from before or after
+   * the write. The view reads again once the write has finished.
    */
   #isWriting = false;
   #cancelTimer: (() => void) | undefined;
@@ -72,8 +72,9 @@ export class RecollectionStore {
     const tail = tailOf(loaded, this.#services.endpoint.address);
     const remembered = new Set(this.#current.uncertified);
     this.#current = this.#current.show(tail);
-    // Persist a newly announced post immediately, because the page may close at any moment. A proposed post can wait,
-    // because this member's engine has locked it.
+    // Persist the record immediately if it now includes a post that is only announced, because the page may close at
+    // any moment. The write can wait for a post that is already proposed, because this member's engine has locked that
+    // proposal.
     const isUrgent = ({ hash, progress }: Row): boolean => progress?.stage === "sent" && !remembered.has(hash);
     if ([...tail.pending, ...tail.preview].some(isUrgent)) void this.trySave();
     else this.#schedule();

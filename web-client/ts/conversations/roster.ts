@@ -26,8 +26,8 @@ interface Lookups {
   /** Resolves when the first lookup has succeeded, failed or timed out. */
   readonly first: Promise<void>;
   /**
-   * The `since` timestamp of the connection on which the first lookup failed. Cleared once a later lookup or a new
-   * connection retries it.
+   * Set if the first lookup failed, to the connection's `since` timestamp at that time, so that the lookup is retried
+   * when the connection state changes. Cleared once it has been retried.
    */
   failedOnConnection: number | undefined;
   /** When the latest lookup started. Uses the wall clock, because the monotonic clock stops while a laptop sleeps. */

@@ -36,7 +36,10 @@ function bodyOf(content: string | Content, hasFiles: boolean): Content {
   throw new ConclaveError("content-invalid", "a post needs at least one part or file");
 }
 
-/** What a view must look up, in addition to its rows, to write a context. */
+/**
+ * The information that a view needs, in addition to its rows, to write a post's context (the record of which posts its
+ * author had been shown).
+ */
 export type Recalled = Pick<Shown, "changed" | "absent" | "lastRead">;
 
 /** The state and callbacks that `sendPost` needs from the view. */
@@ -47,7 +50,8 @@ interface Sender {
   /** The rows that count as shown to the author, unless the `shown` option overrides them. */
   readonly lastShown: readonly Row[];
   /**
-   * The posts just before the first row that the view has read but does not display. See `LoadedConversation.earlier`.
+   * The posts just before the first row, which the view has loaded from the store but does not display. See
+   * `LoadedConversation.earlier`.
    */
   readonly earlier: readonly HistoryEntry[];
   readonly recall: () => Promise<Recalled>;
@@ -73,13 +77,13 @@ export function sendPost(
     const files = Array.from(options.files ?? []);
     const body = [...bodyOf(content, files.length > 0)];
     const rows = { own: endpoint.address, reached: [...shown], reachedUpTo, present: lastShown, earlier };
-    // Collect the discrepancies before uploading, because a change during a slow upload must mark the next post, not
-    // this one.
+    // Before uploading, look up which previously shown posts have changed or disappeared. A change that happens during
+    // a slow upload must be reported by the next post, not by this one.
     const recalling = recall();
     // Expected: the same error is thrown below, where `recalling` is awaited.
     recalling.catch(() => undefined);
-    // Upload before taking a turn, so that only this post waits for its files. Without files, nothing is awaited here,
-    // so posts stay in call order.
+    // Upload before joining the conversation's send queue, so that only this post waits for its files. Without files,
+    // nothing is awaited here, so posts stay in call order.
     if (files.length > 0) {
       await abortable(roster.checkPosting(), signal);
       body.push(...(await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })))));

@@ -24,7 +24,10 @@ export interface Services {
   readonly recollectionChanges: Changes;
   /** The endpoint's conversations, invitations and blocks. */
   readonly catalog: Catalog;
-  /** The sources from which rows are read: one while the store is being checked, and one afterwards. */
+  /**
+   * The sources from which rows are read: a limited one while the store is being verified at start-up, and a complete
+   * one afterwards.
+   */
   readonly sources: Sources;
   /** Resolves each member's user and device status. */
   readonly people: People;

@@ -35,7 +35,10 @@ export interface Source {
   listing(): Promise<Listing>;
   /** Reloads the listing of conversations. Never rejects. */
   refresh(): Promise<void>;
-  /** Resolves with whether this source can show the conversation. Always `true` once the store has been checked. */
+  /**
+   * Resolves with whether this source can show the conversation. Always `true` once the store has passed its start-up
+   * verification.
+   */
   canShow(address: Address): Promise<boolean>;
   history(address: Address, after: number, limit: number): Promise<Excerpt>;
   /**
@@ -45,7 +48,10 @@ export interface Source {
   end(address: Address, after: number, limit: number): Promise<Excerpt>;
   /** Returns a conversation's read state. See `Unread.marksOf`. */
   marksOf(address: Address, hasPending: boolean): Promise<ReadMarks<Unacknowledged>>;
-  /** Returns the stored entries of a conversation's `Recollection`, or `undefined` if this source cannot read them. */
+  /**
+   * Returns the stored entries of a conversation's `Recollection` (its record of the uncertified posts that the user
+   * was shown), or `undefined` if this source cannot read them.
+   */
   recollectionOf(address: Address): Promise<readonly RecollectionEntry[] | undefined>;
   /**
    * Returns the device status of each post whose author's device is retired, suspended or not yet accepted. See
@@ -57,7 +63,7 @@ export interface Source {
 }
 
 export interface Sources {
-  /** Returns the source to read from now, which depends on whether the store is still being checked. */
+  /** Returns the source to read from now, which depends on whether the store's start-up verification has finished. */
   current(): Source;
   /** Waits for the endpoint to open, and resolves with the complete source. Rejects if opening fails. */
   complete(): Promise<Source>;

@@ -24,7 +24,8 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
    */
   readonly shown?: readonly Row[] | undefined;
   /**
-   * @internal For a draft that the chat has restored, the last post of `shown` that counts. See `Shown.reachedUpTo`.
+   * @internal For a restored draft, the last certified post that the author had been shown when they started typing.
+   *   Later rows in `shown` are ignored. See `Shown.reachedUpTo`.
    */
   readonly reachedUpTo?: Anchor | undefined;
   /** @internal A promise that must resolve before the post is stored. If it rejects, so does the send. */

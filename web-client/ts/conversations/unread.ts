@@ -28,7 +28,10 @@ const SEEN_MAX = 2_048;
  * not.
  */
 const SEEN_KEPT = 8;
-/** How long to wait for a read post to be certified before storing its hash as seen. */
+/**
+ * How long to wait for a post that the user has read to be certified. After that, its hash is stored to record that it
+ * has been read.
+ */
 const CERTIFYING_MS = 1_000;
 
 /** An unacknowledged inbox delivery, without the post's content. */
@@ -45,15 +48,15 @@ export class Unread {
   readonly #values: ValueCache;
   readonly #reads = new CoalescingTask(() => this.#readInbox());
   /**
-   * Serialises each conversation's writes. Every write triggers a read, which may in turn acknowledge deliveries, so
-   * concurrent writes would duplicate each other's calls.
+   * Serialises the writes to each conversation's read state. Every write causes that state to be reloaded, which may in
+   * turn acknowledge deliveries, so concurrent writes would duplicate each other's calls.
    */
   readonly #writes = new KeyedQueue<Address>();
   /** The hashes passed to each in-flight call to `see`. This tab already treats those posts as read. */
   readonly #seeing = new Set<readonly string[]>();
   /**
-   * Whether the last call to `see` failed, which disables optimistic updates. A page marks every unread post that it
-   * shows as read, so each rollback would trigger another attempt and cause a loop.
+   * Whether the last attempt to mark posts as read (`see`) failed, which disables optimistic updates. A page marks
+   * every unread post that it shows as read, so each rollback would trigger another attempt and cause a loop.
    */
   #hasFailed = false;
   #index: InboxIndex;
@@ -72,8 +75,8 @@ export class Unread {
   }
 
   take(event: EndpointEvent | ViewEvent): void {
-    // Do not append while a read of the inbox is due. Only that read can determine the next sequence number, because a
-    // Durable Object renumbers deliveries that it loads late.
+    // Do not add the delivery to the index while the inbox needs reloading. Only the reload can determine the next
+    // sequence number, because a Durable Object renumbers deliveries that it loads late.
     if (event.kind === "view" && event.stored === "delivery" && !(this.#latestRead && this.#index.append(event)))
       this.invalidate();
     if (event.kind === "acknowledgment") this.#remove(event.ids);
@@ -99,14 +102,15 @@ export class Unread {
     const { state, conversationCache, log } = this.#endpoint;
     const seen = await this.#seenIn(address);
     const isDue = deliveries.some(({ hash }) => seen.has(hash));
-    // Acknowledge deliveries of posts that were already read; on failure, the next read retries. Skipped in a Durable
-    // Object (the only host with a `conversationCache`), where only the `Server` acknowledges.
+    // Acknowledge the deliveries of posts that the user has already read. A failure is retried the next time the read
+    // state is loaded. Skipped in a Durable Object (the only host with a `conversationCache`), where only the agent's
+    // `Server` acknowledges deliveries.
     if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
       this.#writes.join(address, () => this.#acknowledgeSeen(address)).catch(log.onFailure("acknowledging posts"));
     return { deliveries, seen: new Set([...seen, ...seeing]) };
   }
 
-  /** Returns an unread post's position in its history, or `undefined` if it has been read since. */
+  /** Returns an unread post's position in its history, or `undefined` if the user has read the post in the meantime. */
   async positionOf(unread: Unacknowledged): Promise<number | undefined> {
     const message = (await this.#reader.reread(unread))?.message;
     if (message === undefined) return undefined;
@@ -156,7 +160,10 @@ export class Unread {
     stopWatching();
   }
 
-  /** Acknowledges the posts that have a delivery by now, and stores the hashes of those that are still uncertified. */
+  /**
+   * Records that the user has read these posts: acknowledges those that have reached the inbox by now, and stores the
+   * hashes of those that are still uncertified.
+   */
   async #storeSeen(address: Address, hashes: ReadonlySet<string>): Promise<void> {
     const { pending, preview } = uncertifiedIn(this.#endpoint.state, address);
     const uncertified = [...pending, ...preview];

@@ -34,14 +34,14 @@ import type { ConversationSendOptions, ConversationView } from "./types.js";
 const SCAN_PAGES = 10;
 
 /**
- * The maximum number of posts that a view reads before its first row, in order to check contexts and resolve quotations
- * that refer to them.
+ * The maximum number of posts before its first row that a view loads without displaying them. They are needed when a
+ * visible post quotes one of them, or lists one among the posts that its author was shown.
  */
 const EARLIER_POSTS_MAX = 512;
 
 /**
- * The minimum interval between polls triggered by reconnecting. An unreliable connection reconnects often, and each
- * poll costs up to 31 lookups.
+ * The minimum interval between the polls for information about the members that a reconnect triggers. An unreliable
+ * connection reconnects often, and each poll costs up to 31 lookups.
  */
 const RESUME_INTERVAL_MS = 60_000;
 
@@ -176,7 +176,7 @@ export class View implements ConversationView {
     // `shown` may not be an array, because `onClick={markRead}` passes an event.
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
     if (this.#loaded === undefined || read.size === 0) return;
-    // Rows that were read during the store's check carry no unread state, so reload them first.
+    // Rows that were loaded while the store was still being verified carry no unread state, so reload them first.
     await this.#replaceEarlyRows();
     const loaded = this.#loaded;
     const { see, acknowledge } = marksFor(read, loaded);
@@ -186,7 +186,8 @@ export class View implements ConversationView {
       unread.acknowledge(this.address, acknowledge),
       this.#recollection.idle(),
     ]);
-    // Wait for earlier calls too. Their rows appear read before the write has finished, so this call has skipped them.
+    // Also wait for earlier calls to `markRead`. Their rows appear read before their writes have finished, so this call
+    // has skipped those rows.
     await Promise.all(this.#markings.add(marking)).finally(() => this.#markings.delete(marking));
   }
 
@@ -254,10 +255,13 @@ export class View implements ConversationView {
     if (this.#loaded?.source !== (await this.#services.sources.complete())) await this.#live.load();
   }
 
-  /** Returns the information, other than the rows, that is needed to write a new post's context. */
+  /**
+   * Returns the information, other than the rows, that is needed to write a new post's context (the record of which
+   * posts its author had been shown).
+   */
   async #recall(): Promise<Recalled> {
-    // The user may be replying to rows shown during the store's check, which have not been compared with the
-    // recollection yet.
+    // The user may be replying to rows that were loaded while the store was still being verified. Reload those, because
+    // they have not yet been compared with the record of posts shown earlier.
     if (this.#loaded) await this.#replaceEarlyRows();
     const loaded = this.#loaded;
     const discrepancies = this.#recollection.current.discrepanciesWith(loaded?.rows ?? []);
@@ -293,7 +297,7 @@ export class View implements ConversationView {
   async #load(move?: Move): Promise<ConversationSnapshot> {
     this.#leftSnapshot = undefined;
     const isScroll = move === "older" || move === "newer";
-    // Scrolling must not override a jump that is still waiting for its read.
+    // Loading an older or newer page must not override a jump (`openAt`) whose rows have not been loaded yet.
     if (move !== undefined && (this.#move === "stay" || !isScroll)) this.#move = move;
     if (!isScroll) await this.#services.sources.current().refresh();
     // Expected: the error is reported in the snapshot.
@@ -339,8 +343,9 @@ export class View implements ConversationView {
     this.#roster.poll().catch(() => undefined);
     // Without a subscriber, the view receives no events, so anything may have changed.
     if (!this.isWatched) this.#loader.take("unknown");
-    // Prefetch the recollection into the cache, so that the first rows do not wait for two sequential reads.
-    // Expected: `show` receives the same error below.
+    // Prefetch the recollection (the record of posts shown earlier) into the cache, so that the first rows do not wait
+    // for two sequential reads.
+    // Expected: any error from this read, which `show` receives again below.
     source.recollectionOf(address).catch(() => undefined);
     const loaded = await this.#loader.read(source, move);
     checkMembership(this.#written, loaded.members, endpoint);
@@ -389,8 +394,9 @@ export class View implements ConversationView {
   }
 
   /**
-   * Returns the wait for other members that the snapshot should show, if any, and the delay after which the passage of
-   * time alone changes that. A post that is certified within the grace period costs no call to `Endpoint.awaited`.
+   * Returns which members the snapshot should report the conversation as waiting for, if any, and after how long that
+   * answer changes even if nothing else happens. A wait is reported only after a grace period, so a post that is
+   * certified within it costs no call to `Endpoint.awaited`.
    */
   async #waitIn({
     pending,
@@ -404,7 +410,8 @@ export class View implements ConversationView {
       return { changesInMs: Infinity };
     }
     const found = this.#grace.needsStart ? await endpoint.awaited(this.address) : undefined;
-    // Estimate: the unchecked time is good enough, because it only affects what is displayed.
+    // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
+    // what is displayed.
     const remainingMs = this.#grace.remainingMs(total, endpoint.now(), found && (found.since ?? -Infinity));
     if (remainingMs > 0) return { changesInMs: remainingMs };
     return { wait: found ?? (await endpoint.awaited(this.address)), changesInMs: Infinity };
@@ -416,7 +423,8 @@ export class View implements ConversationView {
     since: number | undefined,
   ): Promise<ConversationMember[]> {
     const { endpoint, people } = this.#services;
-    // Estimate: the unchecked time is good enough, because it only affects what is displayed.
+    // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
+    // what is displayed.
     const isLong = awaited.length > 0 && showsMoves(total, since, endpoint.now());
     const later = isLong ? await people.laterDevicesOf(members) : undefined;
     const shown = members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) }));

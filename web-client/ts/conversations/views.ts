@@ -45,7 +45,10 @@ export class Views {
   readonly #lists = new Map<number, List>();
   /** The cached views, least recently used first. */
   readonly #views = new Map<Address, View>();
-  /** The cached `blocked` field that all lists share. Valid until the listing or one of the blocked agents changes. */
+  /**
+   * The cached `blocked` field that all conversation lists share. Valid until the list of blocked agents is reloaded,
+   * or a change affects one of those agents.
+   */
   #blocked:
     | { readonly agents: readonly AgentAddress[]; readonly described: Promise<BlockedConversation[]> }
     | undefined;

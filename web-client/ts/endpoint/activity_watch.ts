@@ -53,7 +53,7 @@ export class ActivityWatch {
   }
 
   #tellOwner(activity: Activity): void {
-    // Expected: the endpoint has ended or is paused, and reports that itself.
+    // Expected: the call rejects if the endpoint has ended or is paused. The endpoint reports those states itself.
     this.#client.call("noteActivity", [activity]).catch(() => undefined);
   }
 

@@ -121,8 +121,8 @@ export class Endpoint {
   /** Key-value storage for small values, persisted with the agent and shared by all its tabs. */
   readonly values: Values;
   /**
-   * The same storage as `values`, but with writes exempt from the quota. Use it for writes that complete work which the
-   * quota has already admitted.
+   * The same storage as `values`, but with writes exempt from the storage quota. Use it for writes that are needed to
+   * finish work that has already passed the quota check.
    *
    * @internal
    */
@@ -716,7 +716,10 @@ export class Endpoint {
     this.#events.listen(listener);
   }
 
-  /** @internal Sets the sole listener for `ViewEvent`s, which arrive once `startViewEvents` has been called. */
+  /**
+   * @internal Sets the sole listener for `ViewEvent`s, which tell conversation views what each commit has stored. They
+   *   arrive once `startViewEvents` has been called.
+   */
   onViewEvent(listener: (event: ViewEvent) => void): void {
     this.#events.listenForViews(listener);
   }
@@ -809,8 +812,8 @@ export class Endpoint {
    * {@link Endpoint.arrive}. The passphrase must be at least 12 characters long. {@link closed} resolves with the
    * {@link ConclaveError} `moved`.
    *
-   * The store keeps its data until {@link Endpoint.reset} is called, so {@link Endpoint.recreateTransferFile} can recreate a lost
-   * file.
+   * The store keeps its data until {@link Endpoint.reset} is called, so {@link Endpoint.recreateTransferFile} can
+   * recreate a lost file.
    *
    * **An agent cannot be backed up.** A copy that is used alongside or after the original could sign two different
    * posts for the same position. To keep a readable copy of a history, use {@link Endpoint.export}.

@@ -68,7 +68,7 @@ export class Events {
     this.#listeners.push(listener);
   }
 
-  /** Sets the sole listener for `ViewEvent`s. */
+  /** Sets the sole listener for `ViewEvent`s, which tell conversation views what each commit has stored. */
   listenForViews(listener: (event: ViewEvent) => void): void {
     this.#viewListener = listener;
   }

@@ -105,7 +105,7 @@ export class UserRegistry {
     // The endpoint learns that it is retired only when a call is rejected, and an idle endpoint makes no calls, so
     // trigger one.
     if (listed.some(({ agent, state }) => agent === this.#own && state === "retired"))
-      // Expected: the rejection that tells the endpoint that it is retired.
+      // Expected: the deployment rejects this call, which is how the endpoint learns that its device is retired.
       await this.#client.call("userId", [this.#own]).catch(() => undefined);
     return { userId, devices: listed };
   }

@@ -71,7 +71,8 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
     const verdict = matching === undefined ? "failed" : verdictOf(explanation.findings);
     return { verdict, needsKey: false, fingerprint, result, ...explanation };
   } catch (error) {
-    // An unusable key in the file is the file's fault, not the caller's.
+    // If the unusable Registry key came from the file rather than from the caller, report a malformed file instead of
+    // throwing.
     if (key === named && error instanceof ConclaveError && error.code === "invalid-options")
       return { ...failed, ...explainProblem("malformed") };
     throw error;

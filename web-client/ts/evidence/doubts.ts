@@ -10,14 +10,14 @@ import { isNote, type Note, NOTES } from "./severity.js";
 import type { VerifiedExport } from "./verify.js";
 
 /**
- * The headline text for each doubt that is more than a note, **most serious first.** Each text continues the headline
- * after "but".
+ * The headline text for each doubt that affects the verdict (that is, all except notes), **most serious first.** Each
+ * text continues the headline after "but".
  */
 const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: VerifiedExport) => string)>> = {
-  // The reader may be looking at the wrong thing.
+  // Most serious: the reader may be looking at the wrong attachment, or at an export from the wrong server.
   "wrong-file": "a supplied file is the wrong one",
   "unchecked-server": "the server has not been checked yet",
-  // Something may have been said that is not in the file.
+  // The next group of doubts: the conversation may have included messages that are not in the file.
   unsigned: "not every member has signed the whole conversation",
   "open-end": openEndText,
   "other-posts": "an author claims to have been shown different messages",
@@ -25,8 +25,8 @@ const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: Veri
   "stray-reply": "a reply may refer to a message that does not appear above it",
   unchecked: "it is not clear which messages a reply follows",
   "unsent-file": "a message refers to a file that was not sent with it",
-  // Someone else may have written the messages. A thief can remove the timestamp that would reveal a device's
-  // retirement.
+  // The next group of doubts: someone else may have written the messages. A missing timestamp belongs here, because a
+  // thief can remove the timestamp that would reveal a device's retirement.
   "inactive-signer": "a member may have signed with a retired device or a suspended name",
   undated: "the file has no timestamp",
   "unclear-member": "it is not clear who took part",
@@ -54,9 +54,9 @@ export const doubtsOf = (finding: Finding): readonly Doubt[] => (finding.support
 export const rankFindings = (findings: readonly Finding[]): Finding[] => gravestFirst(findings, doubtsOf);
 
 /**
- * Returns the ", but …" clause that ends the headline, or an empty string if there are only notes. It lists every other
- * doubt, not just the worst, because a dishonest member can also add a serious but innocent-looking one just by going
- * offline.
+ * Returns the ", but …" clause that ends the report's headline, or an empty string if no doubt affects the verdict. It
+ * lists every doubt that does, not just the worst, because a dishonest member could mask one doubt with a more serious
+ * but innocent-looking one just by going offline.
  */
 export function doubtsText(findings: readonly Finding[], result: VerifiedExport): string {
   const texts = gravestFirst(findings.flatMap(doubtsOf), (doubt) => [doubt])
@@ -66,9 +66,9 @@ export function doubtsText(findings: readonly Finding[], result: VerifiedExport)
 }
 
 /**
- * Selects the marked messages to list in a finding, most serious first. Dishonest members can crowd the list by giving
- * their own posts any mark, so each author's first mark of each kind is always included, however long that makes the
- * list.
+ * Selects which of the messages with marks (warnings or notes) to list in a finding, most serious first. Dishonest
+ * members can crowd the list by provoking any mark on their own posts, so each author's first mark of each kind is
+ * always included, however long that makes the list.
  */
 export function shortlist(messages: readonly ReportedMessage[]): { listed: ReportedMessage[]; omitted: number } {
   const marked = messages.filter(({ marks }) => marks.length > 0);

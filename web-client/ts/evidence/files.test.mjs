@@ -10,7 +10,10 @@ import { contentText, readContent, readFiles, safeFileName } from "../index.ts";
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
 
-/** Builds the content part that describes an attached file, following the guide and using Node's own cipher. */
+/**
+ * Builds the content part that describes an attached file, following the documented format and encrypting with Node's
+ * own cipher.
+ */
 function partOf(text, changes = {}) {
   const key = randomBytes(32);
   const cipher = createCipheriv("aes-256-gcm", key, Buffer.alloc(12));

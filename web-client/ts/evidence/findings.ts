@@ -39,8 +39,8 @@ export function findingsOf(
 }
 
 /**
- * Returns the finding on whether the messages are unchanged. A quorum counts names, and one person can hold many, so a
- * member is protected only as far as its own signatures reach.
+ * Returns the finding on whether the messages are unchanged. One person can register enough agents to form a quorum, so
+ * a member is protected from tampering only up to the last message that its own signatures cover.
  */
 function content(result: VerifiedExport): Finding {
   const asked = { topic: "content", question: "Are the messages unchanged?" } as const;

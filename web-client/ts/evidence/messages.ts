@@ -38,7 +38,7 @@ export interface Mark {
    * not display a note as a warning.
    */
   readonly isWarning: boolean;
-  /** The topic of the finding that this mark belongs to. */
+  /** The subject of the report's finding under which this warning or note is listed. */
   readonly topic: "order" | "dates" | "wording" | "files";
   /** An explanation in complete sentences. It never quotes the post. */
   readonly text: string;
@@ -53,8 +53,8 @@ export interface ReportedMessage {
   /** Whether the author was retired or suspended when the server timestamped the file. */
   readonly isRetired: boolean;
   /**
-   * A sentence giving the time at which the author claims to have written the post, or `undefined` for a post without a
-   * context.
+   * A sentence giving the time at which the author claims to have written the post, or `undefined` if the post has no
+   * context part, which is where that time is recorded.
    */
   readonly written: string | undefined;
   /** The earlier message that this one replies to: a title that identifies it, and its quoted text. */
@@ -158,8 +158,9 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
     const { parts, at, quotation, isRetired, ...display } = displayOf(transcript, index, stateOf);
     const number = post.position + 1;
     const author = nameOf(post.author);
-    // A view adds this mark only where the order suggests that a post was slipped in. A report marks every reply
-    // without a context, because no order can rule that out.
+    // The `no-context` mark means that a reply does not record which posts its author was shown. A conversation view
+    // adds it only where the order of posts suggests that one was slipped in before the reply. A report adds it to
+    // every such reply, because no order can rule that out.
     const lacksContext = firstReply >= 0 && index >= firstReply && at === undefined;
     const found = [...display.marks];
     if (lacksContext && !found.some(({ kind }) => kind === "no-context"))

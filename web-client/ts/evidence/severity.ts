@@ -1,6 +1,6 @@
 /**
- * Classifies each doubt about a valid export as a warning, an open end or a note. The verdict is derived from this
- * classification.
+ * Classifies each doubt about a valid export as a warning, an open end (the file may be incomplete) or a harmless note.
+ * The verdict is derived from this classification.
  */
 import type { Doubt } from "./finding.js";
 

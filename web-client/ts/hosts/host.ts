@@ -106,7 +106,7 @@ export interface Peers {
   enter(tab: string, signal: AbortSignal): Promise<() => void>;
   /** Calls `callback` when `tab` has left or died, unless `signal` aborts first. Used by the store owner. */
   onLeft(tab: string, signal: AbortSignal, callback: () => void): void;
-  /** Resolves once the death of every tab that has already died has been detected. */
+  /** Resolves once every tab that died before this call has been detected as dead. */
   flush(): Promise<unknown>;
 }
 

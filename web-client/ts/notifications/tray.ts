@@ -70,7 +70,8 @@ export class Tray {
    * the app is visible. It is the only notification that makes a sound.
    */
   static async open(event: PushMessageEvent): Promise<Tray> {
-    // Expected: an AbortError from the push service. No failure may prevent the notification from being shown.
+    // Expected: `getSubscription` rejects with an AbortError from the push service. No failure may prevent the
+    // notification from being shown.
     const subscription = await scope.registration.pushManager?.getSubscription().catch(() => null);
     // Safari revokes a subscription after three pushes that show no notification, even if a page is visible.
     const isSafari =
@@ -184,7 +185,8 @@ function plainOf({ notification, data }: PushMessageEvent): Plain {
   try {
     declared = notification ?? JSON.parse(data?.text() ?? "").notification;
   } catch {
-    // Expected: a SyntaxError, because a push sent from the browser's developer tools can contain arbitrary text.
+    // Expected: `JSON.parse` throws a SyntaxError, because a push sent from the browser's developer tools can contain
+    // arbitrary text. The defaults below then apply.
   }
   const { title, navigate } = declared ?? {};
   return {

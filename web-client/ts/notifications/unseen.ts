@@ -79,8 +79,8 @@ export async function unseenPosts(
     passed.add(post.hash);
     // Only check posts from trusted authors, so that a stranger's post triggers no lookup.
     const judgement = trusted.has(post.author) ? await judge.check(post.address, post) : undefined;
-    // If the Registry has not identified the user, only the device's name is available, which would mean nothing to the
-    // reader.
+    // If the Registry has not identified the author's user, show only the generic notification, because the device's
+    // generated name would mean nothing to the recipient.
     if (judgement?.device === "ok" && !looksLikeDevice(judgement.from)) described.push([post, judgement.from]);
     else hasOthers = true;
   }

@@ -34,8 +34,9 @@ export async function readArrivals(database: Database, address: string, hashes: 
 }
 
 /**
- * Adds the start time, `since`, to a wait for other members. It is the latest time stored for any of the waiting posts,
- * so that members are not blamed for the time before it was their turn.
+ * Adds the start time, `since`, to a record of which members a conversation is waiting for. It is the latest time at
+ * which any of the pending posts arrived or made progress, so that members are not blamed for the time before it was
+ * their turn.
  */
 export async function dateWait(database: Database, address: string, { posts, ...wait }: RawWait): Promise<Wait> {
   const names = posts.flatMap((hash) => [hash, `${hash} advance`]);

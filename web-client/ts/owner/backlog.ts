@@ -14,7 +14,7 @@ const OVERHEAD_BYTES = 1024;
 
 /** The envelope fields that the wasm module needs. */
 export interface FeedEnvelope {
-  /** The *reading*: the number that was passed to `Feed.watch` to identify the envelope's topic. */
+  /** The number that identifies the envelope's topic, as passed to `Feed.watch`. */
   readonly reading: bigint;
   /**
    * The id of the Router instance that assigned `sequenceId`. It changes when the backend is restored from a backup.

@@ -19,7 +19,7 @@ import { describeError } from "../rules/util/foreign_error.js";
 import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
 import { LimitWaits } from "./limit_waits.js";
 
-/** How long a post waits for the deployment's time to be fetched again after the local clock has jumped. */
+/** How long a post waits for the server's clock to be read again after the local clock has jumped. */
 const TIME_WAIT_MS = 2_000;
 
 /** The outcome of a failed call to the deployment. */
@@ -53,7 +53,10 @@ export class CoreTransport {
   readonly #proofs = new ProofSource(() => this.#identifier());
   /** Aborts when the deployment reports that the agent is a retired device. */
   readonly retired = this.#proofs.retired;
-  /** The calls that `connect_early` started ahead of time, for the feed to pick up. */
+  /**
+   * The calls that `connect_early` started ahead of time, whose responses the `Feed` (the reader of the endpoint's
+   * topics) uses when it starts.
+   */
   readonly #early: EarlyAnswers = new Map();
   #earlyConfiguration: Promise<Published | undefined> | undefined;
   #feed: Feed | undefined;
@@ -79,8 +82,8 @@ export class CoreTransport {
   }
 
   /**
-   * Starts the requests and the connection that the feed and the agent's first signed token will need. None of them
-   * depends on the agent, which may still be registering.
+   * Starts the requests and the WebSocket connection that will be needed to read topics and to sign the agent's first
+   * token. None of them depends on the agent, which may still be registering.
    */
   connect_early(): void {
     const { signal } = this.#closed;
@@ -150,7 +153,8 @@ export class CoreTransport {
   clockOffsetMs(): Promise<number | undefined> {
     return this.#proofs.checkedOffsetMs(() => {
       const options = { isPublic: true, signal: AbortSignal.timeout(TIME_WAIT_MS) };
-      // Expected: a `CallFailure` or a timeout. The current estimate is then used until the next response.
+      // Expected: the call rejects with a `CallFailure` or a timeout. The current estimate of the clock offset is then
+      // used until the next response.
       return callOnce(this.connection, GET_CONFIGURATION, {}, options).catch(() => undefined);
     });
   }

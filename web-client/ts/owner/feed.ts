@@ -37,7 +37,7 @@ const ENVELOPES_PER_TASK = 128;
 
 /**
  * The number of queued bytes of missed envelopes at which a topic counts as far behind. This is about 40 to 120 post
- * notices, or 4 posts in a group of four.
+ * notices (authors' early announcements of their posts), or all the envelopes of 4 posts in a group of four.
  */
 const BEHIND_BYTES = 64 * 1024;
 
@@ -270,8 +270,8 @@ export class Feed {
     const cancelTimer = startTimer(() => this.#release(reading), HOLD_MS);
     try {
       const newest = await findNewest(this.#backlog.queued(reading), head, async (after) => {
-        // The topic may have been unwatched in the meantime: the engine stops reading a topic whose writer has caused
-        // too many downloads.
+        // The topic may have been unwatched in the meantime, because the engine stops reading a topic whose writer has
+        // exceeded its download budget (the bytes that it may make this endpoint download).
         if (!this.#topics.has(reading)) return { envelopes: [], hasMore: false };
         const limit = Math.min(NEWEST_PAGE_MAX, (await this.#readLimits(signal)).maxQueryLimit);
         const queries = [cursorToWire({ topic, after })];

@@ -100,7 +100,7 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
       const ended = this.current().flatMap(endOf);
       const role = ofKind(this.current(), "role");
       this.#latest.clear();
-      // The role belongs to this tab, so keep it.
+      // Keep the role (whether this tab owns the store), because it describes this tab rather than the previous owner.
       for (const event of role) this.#latest.set(subject(event), event);
       return [...ended, MISSED];
     }

@@ -108,8 +108,8 @@ export const OPERATIONS = {
     const quiet = () => untilSettled(quietFor, quietMs, signal);
     await quiet();
     if (retired.aborted) return;
-    // An envelope that arrives before its topic has a push subscription triggers no push, so check again after updating
-    // the subscriptions.
+    // An envelope that arrives before its topic has a push subscription triggers no push, so wait for the endpoint to
+    // go quiet again after updating the subscriptions.
     if (await push.flush()) await quiet();
   }),
   nudge: operation([], ({ handle }) => handle.nudge()),

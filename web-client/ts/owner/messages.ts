@@ -34,7 +34,7 @@ export type RawEvent = EventWith<RawPostEvent>;
  * events. The owning tab sends none until a tab has called `startViewEvents`, and apps never see these events.
  */
 export type ViewEvent<Entry = HistoryEntry> = { readonly kind: "view"; readonly address: Address } & (
-  | /** When the backend got another member's post, in milliseconds since the epoch. */
+  | /** When the backend received another member's post, in milliseconds since the epoch. */
   { readonly stored: "arrival"; readonly hash: string; readonly at: number }
   /**
    * A post has been certified, or has received a late signature or vote. `entry` is only set for the last four posts of

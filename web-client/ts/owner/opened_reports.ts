@@ -27,8 +27,8 @@ export class OpenedReports {
   /** The sleep until the next report is due, which new activity interrupts. */
   readonly #wait = new InterruptibleSleep();
   /**
-   * Cuts short the backoff after a failed report. Only a restore of the backend does so; if user activity did, every
-   * keystroke would cause a call.
+   * Cuts short the backoff after a failed report. It is aborted when the backend has been restored from a backup, but
+   * not on user activity, or every keystroke would cause a call.
    */
   #backoff: AbortController | undefined;
 
@@ -54,8 +54,8 @@ export class OpenedReports {
         continue;
       }
       const pause = connection.nextPause();
-      // Create the controller before the call, so that a restore while the call is in flight still cancels the backoff.
-      // The response may predate the restore.
+      // Create the controller before the call, so that the backoff is still cancelled if the backend is restored from a
+      // backup while the call is in flight. The response may predate that restore.
       const backoff = linkedController(signal);
       this.#backoff = backoff;
       try {
@@ -64,8 +64,8 @@ export class OpenedReports {
         this.#throttle.onAccepted(Date.now());
         failures = 0;
       } catch (thrown) {
-        // The connection has already logged the failed call. A device that can never be listed again is told that it is
-        // retired, which ends this loop.
+        // The connection has already logged the failed call. Retrying does not continue forever: if the Registry will
+        // never list this device again, it reports the device as retired, which ends this loop.
         const end = unexpectedEnd(thrown);
         if (end.isFromServer && (end.code === "not-found" || end.code === "permission-denied"))
           connection.log.warn("the Registry does not list this device, so it will not receive posts", {

@@ -10,8 +10,8 @@ import type { Host } from "../hosts/host.js";
 const PRESSURE_HIGH = 0.8;
 
 /**
- * The number of transitions (state changes that the engine persists) between usage checks. A post takes about ten, of a
- * few KiB.
+ * The number of transitions (state changes that the engine persists) between checks of storage usage. Each post causes
+ * about ten transitions of a few KiB.
  */
 const TRANSITIONS_BETWEEN = 2_048;
 
@@ -48,7 +48,8 @@ export class StorageUse {
       const isHigh = usage !== null && quota !== null && usage >= PRESSURE_HIGH * quota;
       this.#update({ kind: "storage", persisted, usage, quota, pressure: isHigh ? "high" : "none" });
     } catch {
-      // Expected: a TypeError, because an origin without its own storage has no estimate.
+      // Expected: `usage` rejects with a TypeError in an origin without its own storage, so there is no estimate to
+      // report.
     } finally {
       this.#isRefreshing = false;
     }

@@ -64,7 +64,8 @@ test("each migration rewrites each value once and counts its bytes, whichever co
   const numbers = Array.from({ length: 100 }, (_, at) => 100 + at);
   const expected = [["old", '"kept"'], ...numbers.map((number) => [`renamed/${number}`, `"${number}!"`])];
   const bytes = expected.flat().join("").length;
-  // The version is bumped together with the first page, so that the older release never reads a migrated value.
+  // The stored format version is bumped in the same commit as the first page of migrated values, so that an older
+  // release never reads a migrated value.
   for (const [fatalCommit, version, after] of [
     [1, RELEASED, undefined],
     [2, RELEASED + 1, "old/163"],

@@ -44,7 +44,7 @@ export async function readValuesVersion(databases: Databases, store: string): Pr
     if (Number.isInteger(version) && version > 0)
       return { version, after: after === undefined ? after : String(after) };
   } catch {
-    // Expected: a SyntaxError or TypeError for a malformed row.
+    // Expected: parsing a malformed row throws a SyntaxError or TypeError, which is reported as `corrupt` below.
   }
   throw new ConclaveError("corrupt", "the version of the store's values is malformed");
 }

@@ -17,7 +17,10 @@ import { backoffMs } from "../rules/util/time.js";
 const RETRY_MS = { first: 1_000, longest: 30_000 };
 
 export type SessionState =
-  /** `early` is the endpoint while its store is being checked. Only views can use it. */
+  /**
+   * The endpoint is opening. `early` gives read access to it while its store is still being verified, and only
+   * conversation views can use it.
+   */
   | { readonly status: "opening"; readonly endpoint?: undefined; readonly error?: undefined; readonly early?: Endpoint }
   | { readonly status: ConnectionEvent["state"]; readonly endpoint: Endpoint; readonly error: Error | undefined }
   | { readonly status: "retired"; readonly endpoint: Endpoint; readonly error: Error }
@@ -121,7 +124,7 @@ export class Session {
       throw invalidOptions("an endpoint passed as a prop must be reset with `Endpoint.reset`");
     const endpoint = this.#opened;
     let isWanted = this.#cancel !== undefined;
-    // Otherwise the chat would keep showing this agent's draft.
+    // Forget the deleted agent's address, or the chat would keep showing its draft.
     this.#lastAddress = undefined;
     this.stop();
     if (isWanted) this.#cancel = () => (isWanted = false);

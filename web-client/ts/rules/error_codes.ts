@@ -47,8 +47,8 @@ export type ErrorCode =
    */
   | "not-found"
   /**
-   * The call would create something that already exists, for example a moved member that has already arrived in this
-   * store. Final: use the existing one.
+   * The call would create something that already exists, for example by importing a member that has already been moved
+   * into this store. Final: use the existing one.
    */
   | "already-exists"
   /**
@@ -77,8 +77,8 @@ export type ErrorCode =
   /**
    * The post is stored, but the deployment is unreachable or the endpoint has stopped. The post stays queued, even
    * across reloads, and is sent as soon as possible. Final: wait, because sending again would create a duplicate. When
-   * `settled` or `retireDevice` throws this error, a post has not reached the backend yet. If their error is not
-   * retryable, it is a one-time warning, and later calls no longer wait for that post.
+   * `settled` or `retireDevice` throws this error, a post has not reached the backend yet. If they throw it as
+   * non-retryable, it is a one-time warning, and later calls no longer wait for that post.
    */
   | "delivery-pending"
   // Names and logins
@@ -273,13 +273,13 @@ export type ErrorCode =
   | "too-large"
   /**
    * The file is incomplete, modified or of the wrong kind. For example, a download does not match the description in
-   * its post. Final: do not rely on the file, and ask for the original. If it is a moved member's file, call
-   * `Endpoint.recreateTransferFile` in the old store.
+   * its post. Final: do not rely on the file, and ask for the original. If it is a transfer file created by `move`,
+   * call `Endpoint.recreateTransferFile` in the old store.
    */
   | "invalid-file"
   /**
-   * The passphrase does not decrypt the moved member's file. Final: enter it again, or create a new file with
-   * `Endpoint.recreateTransferFile` in the old store.
+   * The passphrase does not decrypt the transfer file created by `move`. Final: enter it again, or create a new file
+   * with `Endpoint.recreateTransferFile` in the old store.
    */
   | "wrong-passphrase";
 

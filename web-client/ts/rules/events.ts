@@ -134,7 +134,10 @@ export interface RecoveryEvent {
 export interface RecoveryWait {
   readonly phase: /** Waiting for enough other members to report any history that this agent lacks. */
     | "catch-up"
-    /** Waiting for all other members, because one of them may know that this recovery already finished. */
+    /**
+     * Waiting for all other members to respond, because one of them may hold proof that the conversation already
+     * recovered from an earlier restore of the deployment.
+     */
     | "every-member"
     /**
      * Waiting for enough votes to re-anchor, that is, to continue under the deployment's new Router instance after a
@@ -163,7 +166,8 @@ export interface RecoveryWait {
 /**
  * Reports that this agent rejected a forged or invalid message, or dropped a post notice (an author's early
  * announcement) that did not match its post. The history is unchanged. The sender holds the conversation's secret, but
- * the event does not identify them, because a forger can claim any name. It is not kept in {@link EndpointState}.
+ * the event does not identify them, because a forger can claim any name. The event is not kept in
+ * {@link EndpointState}.
  */
 export interface RefusalEvent {
   readonly kind: "refusal";
@@ -318,8 +322,9 @@ export interface Wait {
    */
   readonly members: readonly AgentAddress[];
   /**
-   * What the awaited members have yet to send. Here, `proposal` means the proposal for any announced post. In a group
-   * of four or more, other members' posts do not wait for it.
+   * What the awaited members have yet to send. Unlike in a stall, `proposal` covers any post that has been announced
+   * but not yet proposed, even if no local post is queued behind it. In a group of four or more, other members' posts
+   * do not wait for that proposal.
    */
   readonly for: StallWait["for"];
   /**

@@ -29,7 +29,8 @@ export interface SubscriptionFacts {
   readonly isGone: boolean;
   readonly isRetired: boolean;
   /**
-   * Whether the service worker opens this agent when a push arrives, even if another agent created the subscription.
+   * Whether this is the agent that the service worker opens when a push arrives. This can be true even if another agent
+   * created the subscription.
    */
   readonly isServed: boolean;
 }

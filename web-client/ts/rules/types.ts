@@ -247,8 +247,8 @@ export interface Contact {
   readonly agent: AgentAddress;
   readonly standing: Exclude<Standing, "stranger">;
   /**
-   * The estimated space that this contact's posts take up in the store, in bytes. A program opened with `sleeps` counts
-   * about 9 KB for a short post.
+   * The estimated storage used by this contact's posts, in bytes. If the endpoint was opened with `sleeps`, posts are
+   * counted at their unpacked size, which is about 9 KB for a short post.
    */
   readonly usedBytes: number;
   /**

@@ -72,8 +72,8 @@ export function notLeft(addresses: readonly Address[]): ConclaveError {
 }
 
 /**
- * Creates the one-time warning about a post that cannot be sent at present. It is not retryable, because a retry would
- * proceed and leave the post unsent.
+ * Creates the one-time warning about a post that cannot be sent at present. It is not retryable, because repeating the
+ * call (signing out, for example) would succeed and leave the post unsent.
  */
 export function cannotLeave(addresses: readonly Address[], consequence: string): ConclaveError {
   return new ConclaveError(

@@ -23,8 +23,9 @@ interface Queued {
 }
 
 /**
- * Returns whether a call should wait out a pause instead of failing. This applies to the calls that a loop over
- * deliveries makes, because an error would end the loop and nothing would restart it.
+ * Returns whether a call should wait, instead of failing, while the endpoint is paused because storage is full. This
+ * applies to the calls that a loop over deliveries makes, because an error would end the loop and nothing would restart
+ * it.
  */
 const outlasts = ({ isPause }: Ended, operation: string, [, waits]: readonly unknown[]): boolean =>
   isPause && (operation === "acknowledge" || (operation === "peek" && waits === true));

@@ -151,7 +151,8 @@ export class Election {
       case "older-hello":
         return this.announce(this.#phase.kind === "serving" ? "open" : "opening");
       case "older-owner":
-        // The older store owner may have missed the first `hello`. The timer bounds the wait for it to leave.
+        // The store owner runs an older release and may have missed this tab's first `hello`, which makes it yield, so
+        // send another. The search timeout limits how long this tab waits for it to leave.
         return [{ kind: "send-hello" }];
       case "newer":
         if (this.#ownEpoch === undefined) return [{ kind: "end", failure: superseded() }];

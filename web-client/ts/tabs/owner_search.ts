@@ -50,8 +50,8 @@ export class OwnerSearch {
   }
 
   /**
-   * Starts the timeout for finding a store owner. `onTimeout` is called unless {@link stopTimer} is called in time, or
-   * has been called already.
+   * Starts the timeout for finding a store owner. `onTimeout` is called when it expires, unless {@link stopTimer} has
+   * been called by then, even before this call.
    */
   startTimer(onTimeout: () => void): void {
     const { isShared } = this.#options;

@@ -25,7 +25,7 @@ export class RpcServer {
    */
   readonly #epoch: string;
   readonly #readers: Readers;
-  /** Resolves once every tab that has already died has been detected. */
+  /** Resolves once any tab that died before the call has been detected as dead. */
   readonly #flushLocks: () => Promise<unknown>;
 
   constructor(endpoint: LocalEndpoint, epoch: string, flushLocks: () => Promise<unknown>) {

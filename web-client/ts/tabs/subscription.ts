@@ -48,8 +48,8 @@ export class TabSubscription implements DeliverySubscription {
         const id = await rpc.call("subscribe", [this.#rank ?? null]).catch(ignoreDisconnect);
         if (id !== undefined) this.#current = { rpc, id };
       }
-      // Take a rank from now on, so that resubscribing does not fail if another reader reaches the next store owner
-      // first.
+      // Use a rank (a priority among readers) from now on. Subscribing without one is exclusive, so it would fail if
+      // another reader reached the next store owner first.
       this.#rank ??= 0;
       // `cancel` was called while subscribing.
       if (this.#cancelled.signal.aborted) await this.cancel();

@@ -10,15 +10,15 @@ import type { RpcClient } from "./rpc_client.js";
 import { TabSubscription } from "./subscription.js";
 
 /**
- * The open slots of each host, where a slot holds one endpoint's message loop. The map is weak because a Durable Object
- * that is reset never closes its slot.
+ * The open slots of each `Host` (the platform's provider of storage and locks), where a slot holds one endpoint's
+ * message loop. The map is weak because a Durable Object that is reset never closes its slot.
  */
 const slots = new WeakMap<Host, Set<SubscriptionSlot>>();
 
 export class SubscriptionSlot {
   readonly #store: string;
   readonly #log: Log;
-  /** The slots of the same host, including this one. */
+  /** All open slots that share this slot's `Host`, including this one. Each holds one endpoint's message loop. */
   readonly #neighbours: Set<SubscriptionSlot>;
   #subscription: TabSubscription | undefined;
 
@@ -42,7 +42,8 @@ export class SubscriptionSlot {
     const free = (): void => {
       if (this.#subscription === subscription) this.#subscription = undefined;
     };
-    // Using the time as the rank lets any later store owner tell which reader is the newest.
+    // Use the current time as the reader's rank (its priority), so that any later store owner can tell which reader is
+    // the newest.
     const subscription = new TabSubscription(connected, free, takesOver ? Date.now() : undefined);
     this.#subscription = subscription;
     return subscription;

@@ -46,8 +46,8 @@ export interface TabOptions extends Sharing {
   /** Overrides the host's `Peers`. Used by a worker that has a direct port to its page. */
   readonly peers?: Peers;
   /**
-   * Whether running out of storage pauses the endpoint instead of ending it. A worker's client ends, and its page's
-   * client does the pausing.
+   * Whether running out of storage pauses the endpoint instead of ending it. It is not set in a worker: the worker's
+   * `TabClient` ends, and the one in its page pauses instead.
    */
   readonly waitsForRoom?: boolean;
   /**
@@ -179,7 +179,8 @@ export class TabClient implements EndpointClient {
       ownChannel: this.#peers.channel(tab, (data) => this.#take(this.#election.onOwnerMessage(parse(data)))),
     });
     this.#search = search;
-    // Expected: the worker's failure, which `#queueForLock` also sees and uses to end this client.
+    // Expected: `starting` rejects if the worker fails. That is ignored here because `#queueForLock` sees the same
+    // error and ends this client.
     starting.then((worker) => {
       // Start the timer only without a worker. A worker has its own timeout, and the store may have no owner until it
       // has started.
@@ -321,7 +322,7 @@ export class TabClient implements EndpointClient {
    */
   #suspend(): void {
     this.#disconnect();
-    // Expected: a failure to close, which `Ownership.ended` also reports.
+    // Expected: closing the endpoint can fail. That is ignored here because `Ownership.ended` reports the same error.
     this.#leave(SUSPENDED).catch(nothing);
     // The endpoint may not finish closing until the page has resumed, and by then this tab must no longer announce
     // itself as the store owner.

@@ -10,8 +10,8 @@ import type { Connection } from "../backend/transport/connection.js";
 import type { TabOptions } from "./tab_client.js";
 
 /**
- * Returns the settings for opening the engine, with early reads disabled on a takeover. A page waits for early reads
- * only when the tab first opens the store.
+ * Returns the settings for opening the engine. When the tab takes over from another store owner, early reads (those
+ * made before the engine runs) are disabled, because a page waits for them only when it first opens the store.
  */
 export const settingsFor = (settings: EndpointSettings, isTakeover: boolean): EndpointSettings =>
   isTakeover ? { ...settings, readsEarly: false } : settings;

@@ -43,7 +43,8 @@ export function refusalIn(field: string, own: AgentIdentity): ConclaveError | un
   try {
     theirs = JSON.parse(field) as Partial<AgentIdentity> | null;
   } catch {
-    // Expected: a SyntaxError, if the message is not from this package.
+    // Expected: `JSON.parse` throws a SyntaxError if the `welcome` did not come from this package, in which case the
+    // store is treated as locked.
     return locked();
   }
   if (theirs?.name === own.name && (own.registryKey ?? theirs.registryKey) === theirs.registryKey) return undefined;

@@ -103,7 +103,8 @@ export function preload(start: () => Worker, unneeded: AbortSignal): () => Worke
     // Unlike a caller-supplied worker, this one is not running anything yet, so any error is a load failure.
     worker.addEventListener("error", () => failedEarly.add(worker));
   } catch {
-    // Expected: a SecurityError, which the next call of `start` reports.
+    // Expected: starting the worker can throw a SecurityError. The next call of `start` throws it again, and it is
+    // reported then.
   }
   const take = (): Worker | undefined => {
     const taken = spare;
@@ -143,7 +144,7 @@ export async function runInWorker(
     worker = typeof choice === "function" ? choice() : choice;
     script = "port" in worker ? worker.port : worker;
   } catch (cause) {
-    // The script is cross-origin, or the page's security policy forbids it.
+    // The worker could not be created, because its script is cross-origin or the page's security policy forbids it.
     release();
     throw workerUnavailable("cannot be started", cause);
   }

@@ -175,7 +175,8 @@ export class Directory {
     if (agent === this.#endpoint.address || !looksLikeDevice(agent)) return undefined;
     const askedAt = this.#clock.now();
     const answer = this.#ask(agent);
-    // The agent card is checked first, so `answer` may never be awaited.
+    // The agent card is checked first, and this method may return without awaiting `answer`, so prevent an unhandled
+    // rejection.
     void settlementOf(answer);
     const principal = await this.#registry.principalOf(agent);
     if (principal === "") return undefined;
@@ -317,8 +318,8 @@ export class Directory {
   /** Validates a response from the Registry, stores it, and returns the updated list. */
   async #take(user: UserAddress, wanted: AgentAddress | undefined, answer: UserAnswer, askedAt: number) {
     const { userId, devices } = answer;
-    // Store it as an outdated response, from which only retirements are applied, because the same user id may have new
-    // devices by now.
+    // If the device's user was erased, store the response with a request time of 0, so that it counts as outdated and
+    // only its retirements are applied. The same user id may have new devices by now.
     if (isOfErasedUser(wanted, { userId, devices })) return this.#store(user, devices, 0);
     if (devices.length > 0 && `user:${userId}` !== user) throw untrusted(wanted ?? "a device");
     if (wanted !== undefined && !devices.some(({ agent }) => agent === wanted)) throw untrusted(wanted);

@@ -20,8 +20,8 @@ export class ValueCache {
     const clear = (): void => this.#reads.invalidate(() => true);
     endpoint.onEvent((event) => {
       if (event.kind === "value") this.#reads.invalidate((key) => key === event.key);
-      // Writes may have gone unnoticed: events were missed, or the role changed and a tab receives no events while it
-      // has no store owner.
+      // Clear the cache if writes may have gone unnoticed: either events were missed, or this tab's role changed, since
+      // a tab receives no events between one store owner and the next.
       if (event.kind === "missed" || event.kind === "role") clear();
     });
     // Clear the cache when the endpoint closes, so that later reads fail.

@@ -81,7 +81,7 @@ function installedFile(): string | undefined {
   try {
     return node?.getBuiltinModule("node:module").createRequire(String(node.argv[1])).resolve(EXPORTED);
   } catch {
-    // Expected: MODULE_NOT_FOUND, in a bundle.
+    // Expected: `resolve` throws MODULE_NOT_FOUND if the program is a bundle without the package installed beside it.
     return undefined;
   }
 }
@@ -150,7 +150,8 @@ function fromBytes(bytes: BufferSource, place: string): Promise<WebAssembly.Modu
 function isForbidden(): Promise<boolean> {
   return WebAssembly.compile(Uint8Array.from(PREAMBLE)).then(
     () => false,
-    // Expected: a CompileError caused by the security policy, which is what this probes for.
+    // Expected: compiling this valid module throws a CompileError if the security policy forbids wasm, which is the
+    // result being tested for.
     () => true,
   );
 }

@@ -28,8 +28,8 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
   const { reply, allowlist, log, ...options } = serving;
   const shown = new Shown("command", "mcp");
   const handle: MessageHandler = async (message, { id, standing, signal }) => {
-    // Record the message as shown to both readers, because the program may send its own reply with either the command
-    // or the MCP tool.
+    // Record the message as shown for both the command line and MCP, because the program may send its own reply through
+    // either.
     await shown.record(endpoint, message.address, [message]);
     const output = await handler(messageView({ id, standing, message }), signal);
     if (!reply) return undefined;
@@ -47,8 +47,8 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
   };
   return serve(endpoint, handle, {
     ...options,
-    // Any stranger becomes known once it gets a reply, so the agents listed in `--known` are scheduled separately from
-    // other known senders.
+    // Give the agents listed in `--known` their own scheduling group. Being known is too weak a distinction, because
+    // any stranger becomes known once it gets a reply.
     preferred: allowlist.listed ?? [],
     admits: (delivery) => allowlist.admits(delivery),
     onEvent: (event) => log(event.kind, event.id, event.sender, detailOf(event)),

@@ -28,8 +28,9 @@ impl Head {
     };
 }
 
-/// A summary of the uncertified posts that a member holds beyond its head. Other members can block a post's
-/// certification, so with the head alone they could make it appear that the member had said nothing more.
+/// A summary of the uncertified posts that a member holds beyond its head. It is signed along with the head,
+/// because other members could otherwise block a post's certification to make it appear that the member had
+/// said nothing more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Pending {
     /// The number of the member's own posts that are not certified.

@@ -65,8 +65,8 @@ pub(crate) fn write(
     [&[SHORT, sender][..], message_id.as_bytes(), signature, &hidden].concat()
 }
 
-/// Rebuilds and verifies a message from its short form, given without the leading kind byte. The only
-/// member-specific input to the result is `key`.
+/// Rebuilds and verifies a message from its short form, given without the leading kind byte. Apart from
+/// `key`, nothing that differs between receiving members affects the result.
 pub(super) fn open(
     mut form: &[u8],
     membership: &Membership,

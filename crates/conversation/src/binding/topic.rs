@@ -30,8 +30,8 @@ impl ConversationSecret {
             .iter()
             .position(|card| card.public_key() == key.public_key())?;
         let other = first_two[1 - own].public_key();
-        // This value unlocks every conversation that has the same first two members, so it must not leave
-        // this function.
+        // The secret of every conversation in which these two members have the lowest ids can be derived from
+        // this value, so it must not leave this function.
         let shared = other.shared_secret(&key.x25519_secret())?;
         let info = separated("conversation-secret", &[membership.conversation_id().as_bytes()]);
         Some(Self(derive_key(&shared, &info)))

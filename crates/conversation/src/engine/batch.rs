@@ -102,8 +102,8 @@ fn is_timer(effect: &Effect) -> bool {
 /// Returns whether a transition only records intermediate protocol traffic, as opposed to appending a record
 /// to the history or persisting a request from the host.
 fn is_intermediate(transition: &Transition) -> bool {
-    // The engine reads the queue of due conversations from the store, so a change to that queue cannot be
-    // deferred.
+    // The engine reads the queue of conversations that are due for loading from the store, so a change to
+    // that queue must be committed without delay.
     if let Transition::KeepSummary(summary) = transition {
         return summary.keeps_due();
     }

@@ -115,7 +115,8 @@ pub struct Engine {
     cache: Option<ConversationCache>,
     /// The number of attempts to open and verify an outer message, reported as [`Work::opened`].
     opened: u64,
-    /// Send requests that are waiting for a connection to the Router or for a preview to end, oldest first.
+    /// Send requests that are waiting, oldest first, either for a connection to the Router or for the engine
+    /// to catch up with posts that it has so far only previewed.
     waiting: VecDeque<SendRequest>,
 }
 

@@ -246,10 +246,11 @@ impl Engine {
             self.feeds.cursors().store(Feed::Conversation(id), builder);
         }
         self.review(builder);
-        // The review may have ended a preview. Process the sends that were waiting for that now, so that a
-        // later send cannot overtake them.
+        // `review` may have ended a preview of a conversation's newest posts. Process the sends that were
+        // waiting for that now, so that a later send cannot overtake them.
         self.bind_waiting(builder);
-        // The review may have woken a conversation, whose recovery discards its queued post notices.
+        // `review` may have woken a dormant conversation and started a recovery, which discards its queued
+        // post notices. Process that event now, so that they are resent.
         self.follow_facts(builder);
         // Junk on the invitation feed does not trigger a commit, so the feed's cursor piggybacks on any other
         // change.

@@ -1,5 +1,5 @@
-//! Verifies the closing lines of an export that has a header: the members' confirmations, then the exporter's
-//! ending, then the timestamp.
+//! Verifies the closing lines of an export that has a header: first the other members' signed statements of
+//! where the history ends (confirmations), then the exporter's own (the ending), then the timestamp.
 
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;
@@ -62,7 +62,8 @@ impl Cover {
         !self.signers.is_empty()
     }
 
-    /// Returns whether the ending or timestamp that the header promised is still missing.
+    /// Returns whether the export is still missing a closing line that its header promised: the exporter's
+    /// signed ending or the timestamp.
     pub(super) fn is_cut(&self) -> bool {
         self.needs_ending || self.needs_timestamp
     }

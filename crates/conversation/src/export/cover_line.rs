@@ -26,19 +26,21 @@ const TIMESTAMP_VERSION: u64 = 4;
 /// A line that comes before or after the history in an export. It is well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CoverLine {
-    /// The first line. It promises a signed ending, so that truncation can be detected.
+    /// The first line of an export. It declares that the file ends with the exporter's signed statement of
+    /// where the history ends, so that truncation can be detected.
     Header {
         /// The Registry's first key, according to the exporter.
         registry_key: PublicKey,
         /// The Registry key rotations that lead to the keys that signed the members' agent cards.
         rotations: Vec<u8>,
-        /// Whether a timestamp follows the ending.
+        /// Whether the export ends with a Registry timestamp, after the exporter's signed ending.
         is_timestamped: bool,
         /// The users whose devices are members. Listed here because an agent card contains only a hash of the
         /// user id.
         users: Vec<UserId>,
     },
-    /// A signed head: either a member's confirmation or the exporter's ending.
+    /// A signed statement of where the history ends, either from another member (a confirmation) or from the
+    /// exporter (the ending).
     Head(HeadRole, HeadStatement),
     /// The Registry's timestamp over all preceding bytes, and the key rotations that lead to its signing key.
     Timestamp(Timestamp, Vec<u8>),

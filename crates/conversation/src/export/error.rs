@@ -71,7 +71,8 @@ pub enum ExportProblem {
         /// The number of records in the file.
         found: u64,
     },
-    /// A confirmation or ending is forged, or was signed for a different history.
+    /// A member's or the exporter's signed statement of where the history ends is forged, or was signed for a
+    /// different history.
     #[error("the member did not sign this ending for this history")]
     ForeignEnding,
     /// The timestamp is forged, or was issued for different content.

@@ -219,8 +219,8 @@ impl ExportVerifier {
             Some(position) => *position == before,
             None => self.begin == ExportBegin::Anywhere || before.record_hash.is_none(),
         };
-        // Check the order only after decoding, so that a stray line after the ending is reported as malformed
-        // rather than as a post that someone moved.
+        // Check the order only after decoding the line, so that junk appended after the exporter's signed
+        // ending is reported as malformed rather than as a post that is out of order.
         if !follows || self.cover.as_ref().is_some_and(Cover::is_signed) {
             return Err(ExportProblem::OutOfOrder);
         }

@@ -1,4 +1,5 @@
-//! The result of deciding a transition: the writes to commit, or a refusal.
+//! The result of evaluating a transition (a change to the store) against the stored rows: the writes to
+//! commit, or a refusal.
 
 use super::{Corruption, Key, Table};
 
@@ -74,8 +75,8 @@ pub enum Refusal {
     /// The transition is inconsistent, or a row that it requires does not exist.
     #[error("invalid input: {0}")]
     InvalidInput(&'static str),
-    /// The store's commit counter does not match the commits that the store owner made, so another writer has
-    /// changed the store and the owner no longer knows what the agent has signed.
+    /// The store's commit counter does not match the commits that this writer made, so another writer has
+    /// changed the store and this one no longer knows what the agent has signed.
     #[error("another page or process has changed the store: reopen the agent")]
     Overtaken,
     /// A row that was read is corrupt.

@@ -35,7 +35,8 @@ pub type RewriteRow = fn(&Key, &[u8]) -> Result<Vec<Write>, Corruption>;
 /// The store layouts (schema versions) that a release can open.
 #[derive(Clone, Copy, Debug)]
 pub struct Layouts {
-    /// The oldest supported layout. An older store is rejected as `pre-reset`.
+    /// The oldest supported layout version. An older store cannot be migrated, and is rejected with the code
+    /// `pre-reset`.
     pub baseline: u32,
     /// One migration for each later layout, in order.
     pub migrations: &'static [Migration],

@@ -16,8 +16,8 @@ pub struct SchemaRow {
     pub version: u32,
     /// The oldest layout version that the release which wrote this row could migrate from.
     pub baseline: u32,
-    /// A random id, created with the store and also saved next to the agent's key. The key must not sign
-    /// unless the two match.
+    /// A random id, created with the store and also saved next to the agent's key. The key must not be used
+    /// to sign unless the two copies of the id match.
     pub store_id: String,
     /// The layout that the store was migrated from, if any.
     pub migrated_from: Option<u32>,

@@ -35,7 +35,8 @@ tables! {
     ConversationState = "conversation_state",
     /// The local agent's unfinished posts.
     PostIntents = "post_intents",
-    /// The one action this endpoint may sign at each conversation's head.
+    /// The locks: for each conversation, the only action that this endpoint may sign as the successor of the
+    /// current head.
     ProposalLocks = "proposal_locks",
     /// Durably stored record cores that are not certified yet.
     StagedRecords = "staged_records",
@@ -58,7 +59,8 @@ tables! {
     WatchedConversations = "watched_conversations",
     /// The open post notices: posts by any member that are announced but not yet certified.
     Notices = "notices",
-    /// The levels of a sleeping program's leaky buckets, in at most one row. `debts` is a legacy name.
+    /// The state of the rate limiters (leaky buckets) of an agent that sleeps when idle, in at most one row.
+    /// `debts` is a legacy name.
     Buckets = "debts",
     /// The conversation summaries, their indexes, and each party's usage. Written only by a lazy engine.
     Summaries = "summaries",

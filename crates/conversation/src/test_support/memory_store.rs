@@ -184,8 +184,8 @@ impl Source for MemoryStore {
     }
 }
 
-/// Returns how many signatures this thread has created and verified. A transaction must do neither, because
-/// it would close while waiting for the result.
+/// Returns how many signatures this thread has created and verified. A store transaction must do neither,
+/// because a real database would close the transaction while it waited for the result.
 fn cryptography() -> (u64, u64) {
     (
         conclave_crypto::hook::signatures(),

@@ -315,7 +315,7 @@ impl Conversation {
         )
     }
 
-    /// Builds a re-anchor body that leaves the anchor `previous` at the record `selected`.
+    /// Builds the body of a re-anchor that replaces the anchor `previous` at the record `selected`.
     pub fn reanchor(&self, previous: AnchorHash, selected: RecordHash, instance: u8) -> ReanchorBody {
         ReanchorBody {
             sharness_version: WIRE_VERSION,

@@ -211,7 +211,7 @@ pub fn outbound(number: u64) -> OutboundRow {
     }
 }
 
-/// Builds a re-anchor candidate that leaves the anchor `anc_1` at the GENESIS record.
+/// Builds a re-anchor candidate that would replace the anchor `anc_1` at the GENESIS record.
 pub fn candidate(anchor: &str, instance: &str) -> ReanchorRow {
     ReanchorRow {
         conversation_id: id(CONVERSATION),

@@ -9,8 +9,8 @@ use crate::binding::{Epoch, Hint, HintedMessage, Publication, TopicContent, Topi
 use crate::membership::Membership;
 use crate::values::Plaintext;
 
-/// Encodes a message as an honest `sender` would publish it. A message that the sender cannot open is sent in
-/// packed form with [`Hint::Other`].
+/// Encodes a message as an honest `sender` would publish it, with its hint (an unsigned label that gives the
+/// message's kind). A message that the sender cannot decrypt is encoded in packed form with [`Hint::Other`].
 pub fn hinted(signed: &EncodedSignedMessage, membership: &Membership, sender: &Agent) -> HintedMessage {
     let honest = || {
         let verified = signed.verify(&sender.card, &history()).ok()?;
@@ -21,8 +21,8 @@ pub fn hinted(signed: &EncodedSignedMessage, membership: &Membership, sender: &A
     honest().unwrap_or_else(|| HintedMessage::packed(Hint::Other, signed))
 }
 
-/// Forges a short-form message that decrypts to `summary` for every member. It claims to come from the member
-/// at index `sender`, who did not sign it.
+/// Forges a message in the short (compact) wire form, whose encrypted content is `summary` for every member.
+/// It claims to come from the member at index `sender`, who did not sign it.
 pub fn unsigned_short_form(
     membership: &Membership,
     sender: u8,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Versions;
 
-/// An error from decoding a closed value.
+/// An error from decoding a closed value (a protocol object with a fixed set of fields).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ValueError {
     /// The bytes are not a canonical encoding of the expected type.
@@ -30,7 +30,7 @@ pub enum ValueError {
     },
 }
 
-/// A value with a closed schema and one canonical encoding.
+/// A value with a closed schema (a fixed set of fields) and one canonical encoding.
 pub trait ClosedValue: Serialize + DeserializeOwned + Versions + Clone + 'static {
     /// The type's name in the specification, for error messages.
     const NAME: &'static str;

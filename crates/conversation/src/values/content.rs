@@ -148,8 +148,8 @@ impl<'de> Deserialize<'de> for Content {
     /// Reads content inside a larger value, whose decoder checks that the bytes are canonical.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let parts = Vec::<ContentPart>::deserialize(deserializer)?;
-        // The enclosing value may be six times the size limit for content. Encoding has a high cost per
-        // element, so reject content with too many elements before encoding it.
+        // The enclosing value's size limit is six times that of content, so `parts` may be far too large.
+        // Encoding has a high cost per element, so reject content with too many elements before encoding it.
         let punctuation = parts.iter().map(|part| match part {
             ContentPart::Text { .. } => 0,
             ContentPart::Data { value } => punctuation_bytes(value),

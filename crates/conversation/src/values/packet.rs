@@ -42,7 +42,8 @@ kind_union! {
 
 impl ClosedValue for EncodedSignedMessage {
     const NAME: &'static str = "EncodedSignedMessage";
-    /// Uses the limit of the Identity layer, which defines this format.
+    /// The maximum nesting depth of a signed message. It is the limit of the specification's Identity layer,
+    /// which defines this format.
     const DEPTH_MAX: usize = conclave_crypto::canonical_json::DEPTH_MAX_IDENTITY;
 }
 
@@ -50,8 +51,8 @@ impl ClosedValue for EncodedSignedMessage {
 /// mistaken for one.
 const NOTICE: u8 = 0x04;
 
-/// The decrypted body of an outer message: one of the specification's two disjoint representations, or a post
-/// notice, which is our extension.
+/// The decrypted body of an outer message: a direct packet or a signed statement, as the specification
+/// defines them, or a post notice, which is our extension.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Plaintext {
     /// A direct packet, such as a proposal, a record or a catch-up message.

@@ -229,7 +229,8 @@ fn position(request: &CatchUpRequest) -> Option<Position> {
     })
 }
 
-/// Returns whether an item that extends the position `before` directly follows the position in `request`.
+/// Returns whether a history item is the one that `request` asks for. `before` is the position that the item
+/// extends, which must equal the requester's position. A requester with no history must be sent the GENESIS.
 fn follows(request: &CatchUpRequest, before: &Position, is_genesis: bool) -> bool {
     match position(request) {
         None => is_genesis,

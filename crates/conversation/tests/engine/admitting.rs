@@ -141,7 +141,7 @@ fn a_known_agents_waiting_invitations_are_not_among_the_strangers() {
             invite(&mut world, &[50, 100 + other]);
         }
         let store = world.members[0].store.snapshot();
-        // The count includes the contact's own row as well as the invitations.
+        // The table has a row for the known agent itself, as well as one for each stored invitation.
         assert_eq!(
             store.keys(Table::WatchedConversations).count(),
             INVITATIONS_PER_BEGINNER_MAX + 2

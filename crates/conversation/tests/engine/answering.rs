@@ -115,7 +115,8 @@ fn two_members_that_recover_answer_each_other() {
     for member in [0, 1] {
         world.lose_unread(member, &pair);
     }
-    // The gap affects only earlier messages, not those that the members send now.
+    // The simulated feed gap drops only earlier messages, so the catch-up messages that the members send now
+    // are delivered.
     world.settle();
     for member in [0, 1] {
         assert_eq!(status(&world, member, &pair), ConversationStatus::Recovered);

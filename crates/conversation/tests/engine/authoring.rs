@@ -369,7 +369,8 @@ fn an_incomplete_proposal_is_resent_eight_times_with_its_head_and_nobody_signs_t
         "each in a new outer message"
     );
 
-    // The head stays stalled until the author restarts and proposes the post again.
+    // No timers are left, so the conversation stays stalled until the author restarts and proposes the post
+    // again.
     assert!(!world.next_timer());
     world.open(2);
     world.attach(2);

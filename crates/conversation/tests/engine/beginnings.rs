@@ -192,8 +192,8 @@ fn a_certified_genesis_that_was_hidden_over_a_restart_of_the_router_is_the_only_
 #[test]
 fn whoever_staged_a_genesis_signs_no_other_even_when_a_quorum_says_that_it_has_none() {
     let (mut world, everyone, genesis) = hidden(&[0]);
-    // Members 1 and 2 respond before they learn of member 0's staged record, and the Byzantine member denies
-    // that it exists.
+    // Members 1 and 2 respond to the catch-up request before they learn of member 0's staged record, and the
+    // Byzantine member denies that the record exists.
     world.run_out();
     let proposals = packets(&world, &everyone, 0, "proposal").len();
     assert_eq!(proposals, 1, "0 proposes no other");
@@ -243,7 +243,8 @@ fn held_by_one(members: usize, holder: usize) -> (World, Membership, ActionCore)
 
 fn require_return_to_the_staged_genesis(members: usize, holder: usize) {
     let (mut world, everyone, genesis) = held_by_one(members, holder);
-    // The others restart the conversation, and their new post waits for the holder.
+    // The other members restart the conversation, and their new post cannot be certified until `holder`,
+    // which staged the old GENESIS, returns.
     world.run_out();
     let other = usize::from(holder == 1) ^ 1;
     let later = world.send(other, &everyone, "later");
@@ -300,8 +301,8 @@ fn a_certified_genesis_takes_the_place_of_another_one_that_is_staged() {
     world.settle();
     let second = proposed(&world, &everyone, 0);
     assert_ne!(first.hash(), second.hash());
-    // The Byzantine member completes the second GENESIS's action certificate for member 2, and the first
-    // one's, which was incomplete until now, for the other members.
+    // The Byzantine member completes both action certificates with its own signature. It shows the second
+    // GENESIS's certificate to member 2, and the first one's to the other members.
     signs(&mut world, &everyone, &second, &[0, 1]);
     deliver_all(&mut world, &[2]);
     assert_eq!(rows::<StagedRecordRow>(&world, 2).len(), 1);

@@ -85,7 +85,8 @@ fn absent_members_hold_no_slot() {
         world.crash(absent);
     }
     let requests = broadcast(&mut world, &pairs);
-    // Settling does not advance the clock, so no slot is freed by a timeout.
+    // `settle` does not advance the clock, so no slot in the window of concurrent proposals is freed by a
+    // timeout.
     world.settle();
     assert!(world.members[0].sent[&requests[CONTACTS - 1]].is_ok());
 }

@@ -117,8 +117,8 @@ fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_acti
     let ordered = world.router.log.last().unwrap().clone();
     let input = world.input(2, &ordered);
     let step = world.step(2, input);
-    // Commit the step only as far as the lock move, as a faulty store might. Member 2 must still not sign the
-    // second action.
+    // Commit the step's transitions only up to the one that moves the lock from action A to action B, as a
+    // faulty store might. Member 2 must still not sign B.
     let moved = step
         .transitions
         .iter()
@@ -346,8 +346,8 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
         .map(|member| locked(&world, &everyone, member).expect("a lock"))
         .collect();
     assert_eq!(locks.len(), 3, "the locks are split");
-    // With split locks, the stall report lists the author, who has not signed, and indicates that another
-    // member's proposal is ahead of the local one.
+    // Each honest member has locked a different proposal. Member 0's stall report lists the Byzantine author,
+    // who has not signed, and indicates that another member's proposal is ahead of member 0's own.
     let stall = |world: &World| {
         let engine = world.members[0].engine.as_ref().expect("an engine");
         engine.stall(everyone.conversation_id())

@@ -129,7 +129,7 @@ fn strangers_and_blocked_users_are_left_out() {
         assert!(world.post(author, &membership, "hello"));
     }
     let card = |world: &World, member: usize| world.members[member].agent.card.clone();
-    // Eve's blocked device has no conversation of its own.
+    // Block Eve through her second device (member 4), which has no conversation with member 0.
     world.choose(0, Choice::Block(card(&world, 4)));
     world.choose(0, Choice::Know(card(&world, 6)));
 
@@ -156,7 +156,7 @@ fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_on
     let mut rows = world.members[0].store.snapshot();
     let entries: Vec<WatchedConversationRow> = rows.rows().unwrap();
     let undecided = entries.iter().find(|row| !row.is_decided()).unwrap();
-    // These rows have no members, so each of them fails verification.
+    // Add conversation rows that lack a membership, so that each of them fails verification.
     for number in 0..=u8::MAX {
         let row = WatchedConversationRow {
             conversation_id: ConversationId::from_bytes([number; 32]),

@@ -101,7 +101,8 @@ fn a_false_hint_neither_ends_nor_prolongs_the_catch_up() {
         &post_at(&world, &everyone, 2, "B", position),
         &[1, 2, 3],
     );
-    // Both `has_more` hints are wrong.
+    // Both catch-up pages carry a wrong `has_more` hint: the first claims to be the last, and the second
+    // claims that more follow.
     follows(&mut world, &everyone, 3, first.to_value(), false);
     assert_eq!(status(&world, 0, &everyone), MISSING);
     follows(&mut world, &everyone, 3, second.to_value(), true);

@@ -121,8 +121,8 @@ mod thorough {
                 assert!(memory.envelopes <= ANSWERS_PENDING_PER_MEMBER_MAX + 2);
                 assert_eq!(world.members[member].fatal, None);
             }
-            // Allow one lock, its signatures and its copy for each certified record and for one open
-            // proposal.
+            // The row limit allows one lock, its signatures and a record copy for each certified record, and
+            // the same again for one pending proposal.
             let records = world.chain(0, &everyone).len() + world.chain(0, &pair).len();
             assert!(rows_of_the_protocol(world, 0) <= 16 * (records + 1));
         };

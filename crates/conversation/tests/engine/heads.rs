@@ -1,4 +1,5 @@
-//! Tests how members confirm where the history ends. Member 0 is the exporter.
+//! Tests how members sign statements of where the history ends, for inclusion in an export. Member 0 creates
+//! the export.
 
 use conclave_conversation::binding::{Epoch, Head, HeadMessage, HeadRole, HeadStatement, Pending};
 use conclave_conversation::engine::limits::HEAD_ANSWER_INTERVAL_MS;

@@ -1,5 +1,5 @@
 //! Tests envelopes that carry several messages, and which messages a member drops unopened because of their
-//! hints (decision 0055).
+//! hints, the unsigned labels that give each message's kind (decision 0055).
 
 use conclave_conversation::binding::{Hint, HintedMessage};
 use conclave_conversation::engine::{Choice, Ignored};
@@ -12,8 +12,9 @@ use super::bundles::proposing;
 use super::byhand;
 use super::world::World;
 
-/// The reason for which a member ignores a message with an empty body after trying to open it. Seeing it
-/// proves that the message was not dropped because of its hint.
+/// The reason for which a member ignores a message with an empty body after trying to open it. If a test sees
+/// this reason, the member did open the message rather than dropping it based on its hint (its unsigned kind
+/// label).
 const OPENED: Ignored = Ignored::Outer(OuterMessageError::Form);
 
 /// Publishes `messages` in one envelope, and returns member 1's reasons for ignoring them. Member 1 must
@@ -30,7 +31,8 @@ fn empty(hint: Hint) -> HintedMessage {
     HintedMessage::new(hint, Vec::new())
 }
 
-/// Seals `plaintext` as member `sender`, and returns the message in its wire form, with its hint.
+/// Seals `plaintext` as member `sender`, and returns the message in its wire form, with its hint (an unsigned
+/// label that gives the message's kind).
 fn sealed(world: &mut World, everyone: &Membership, sender: usize, plaintext: &[u8]) -> HintedMessage {
     let message = world.outer(sender, everyone, plaintext);
     world.hinted(everyone, &message)

@@ -188,7 +188,7 @@ fn a_differently_signed_copy_of_a_kept_vote_is_ignored_and_the_run_goes_on() {
 fn a_head_that_moves_past_the_own_candidate_gets_no_second_one_and_takes_what_others_complete() {
     let (mut world, everyone) = settled();
     let candidates: Vec<ReanchorRow> = rows(&world, 0);
-    // A catch-up page arrives after member 0 has settled its position and voted.
+    // A catch-up page arrives after member 0 has finished catching up and has voted to re-anchor.
     let action = post(&world, &everyone, 1, "certified elsewhere");
     let record = certified(&world, &everyone, &action, &[1, 2, 3]);
     follows(&mut world, &everyone, 3, record.to_value(), false);

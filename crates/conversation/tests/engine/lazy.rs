@@ -385,7 +385,7 @@ fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
     wake(&mut world);
     world.send(0, &directs[0], "waits for the recovery");
     run(&mut world, TICK_MS);
-    // The first of these two loads sends a catch-up request.
+    // Wake member 0 and reload the conversation twice. The first load sends a catch-up request.
     for _ in 0..2 {
         world.now_ms = world.unload_all(0).expect("the quiet time ends");
         wake(&mut world);

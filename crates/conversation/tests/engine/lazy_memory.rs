@@ -31,8 +31,8 @@ fn a_delivery_leaves_its_message_in_the_store_where_it_can_be_read_without_a_loa
 mod thorough {
     use super::*;
 
-    /// The number of flooding agents: as many as can have their post notices in the cache at once, plus the
-    /// one that may exceed the limit, plus two.
+    /// The number of flooding agents: as many as can have their post notices in the cache at once, plus one
+    /// that is allowed to exceed the limit, plus two whose conversations do not fit.
     const FLOODERS: usize = PARTIES_TO_FILL_CACHE + 3;
     const NOTICES: usize = 32;
 
@@ -52,8 +52,8 @@ mod thorough {
         }
         let loaded = |world: &World| floods.iter().filter(|flood| is_loaded(world, flood)).count();
 
-        // Load on demand: the post notices arrive after the load, and the conversation with only one post is
-        // loaded last.
+        // First load the conversations explicitly. Their post notices arrive only after they are loaded, and
+        // the conversation with a single post is loaded last.
         wake(&mut world);
         for direct in &directs {
             tell(&mut world, CacheInput::Load(*direct.conversation_id()));
@@ -65,7 +65,8 @@ mod thorough {
         assert_eq!((loaded(&world), is_loaded(&world, light)), (FLOODERS - 2, true));
         sleep(&mut world);
 
-        // Load on schedule: this time the post notices are already in the store.
+        // Then let the engine schedule the loads in response to webhooks. This time the post notices are
+        // already in the store.
         wake(&mut world);
         run(&mut world, 2 * QUIET_MS);
         world.members[0].cache_events.clear();

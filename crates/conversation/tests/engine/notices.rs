@@ -41,8 +41,8 @@ pub(super) fn certified_texts(world: &World, member: usize, membership: &Members
         .collect()
 }
 
-/// Brings `member` online while all the others are offline, lets it catch up, and posts `texts`. The member
-/// stays open so that the test can inspect it.
+/// Brings `member` online while all the others are offline, lets it catch up, and posts `texts`. The member's
+/// engine keeps running so that the test can inspect it.
 fn visit(world: &mut World, member: usize, membership: &Membership, texts: &[&str]) {
     for other in 0..world.members.len() {
         world.crash(other);

@@ -1,4 +1,5 @@
-//! Tests which publishes wake sleeping programs, and when an engine has no work left (decision 0060).
+//! Tests which publishes wake agents that sleep when idle, and when an engine has no work left (decision
+//! 0060).
 
 use conclave_conversation::binding::Wakes;
 use conclave_conversation::engine::Input;
@@ -57,7 +58,8 @@ fn a_signature_gets_a_nudge_unless_the_notice_is_recent() {
 #[test]
 fn a_nudge_follows_a_signature_that_counted_on_a_recent_notice_and_was_stored_late() {
     for (delay_ms, expected) in [(AWAKE_MS - 1, 0), (AWAKE_MS, 1)] {
-        // Member 2 stays offline, so there is no quorum and no later vote that could come with a nudge.
+        // Member 2 stays offline, so there is no quorum, and so no later vote that could be sent with a nudge
+        // (an empty envelope that wakes sleeping agents).
         let (mut world, _) = left_behind(3, true);
         world.restart(1);
         while world.deliver_one(1) {}
@@ -171,8 +173,8 @@ fn a_post_is_being_signed_from_its_proposal_until_the_router_has_the_signature()
     world.settle();
     assert_eq!(world.engine(0).signing_post(id), None);
 
-    // A restart resends the signature, but the post no longer counts as being signed because the Router
-    // already has it.
+    // A restart resends the signature, but `signing_post` does not report the post again, because the Router
+    // already has that signature.
     world.restart(0);
     assert_eq!(world.engine(0).signing_post(id), None);
 }

@@ -28,7 +28,8 @@ fn flood(world: &mut World, envelope: &Publication, count: usize) {
 }
 
 /// Makes a stranger flood its conversation with member 0, while staying within its download budget. An empty
-/// envelope counts as 1 ms of work and a long one as 10 ms, which leaves 100 long envelopes unread.
+/// envelope counts as 1 ms of work and a long one as 10 ms, so the strangers' processing budget runs out with
+/// 100 long envelopes still unread.
 fn flood_a_conversation(world: &mut World) {
     let membership = invite(world, &[50]);
     let topic = world.keys(&membership).topic().as_bytes().to_vec();

@@ -52,7 +52,8 @@ fn a_repeated_question_is_answered_again_and_a_repeated_answer_counts_once() {
     }
     world.lose_unread(3, &everyone);
     world.settle();
-    // One member supplied all the items. Its replayed page responds to a request that is no longer pending.
+    // Member 0 supplied all the missing history. Replay one of its catch-up pages, which responds to a
+    // request that is no longer pending.
     let page = pages(&world, &everyone, 0).remove(0);
     inject(&mut world, &everyone, 0, page);
     let incomplete = packets(&world, &everyone, 0, "incomplete").pop().unwrap();
@@ -96,8 +97,8 @@ fn retries_are_bounded_and_begin_again_when_a_member_the_host_or_the_transport_i
     world.run_out();
     assert_eq!(world.count(&everyone, "request"), 3 * (1 + retries));
     assert_eq!(world.count(&everyone, "proposal"), 1);
-    // A message from another member also restarts the retries. The first response still counts after a retry,
-    // and the second settles the position.
+    // A message from another member also restarts the catch-up retries. Member 0's response still counts
+    // after a retry, so member 1's response completes the recovery.
     world.open(0);
     world.attach(0);
     let asked = request(&world, &everyone, 0, true);
@@ -252,7 +253,8 @@ fn one_conversation_recovers_while_another_waits() {
 #[test]
 fn a_certified_record_that_shows_a_gap_begins_a_run() {
     let (mut world, everyone) = behind(4, 4);
-    // The transport reports no gap; the head record from the next proposer reveals it.
+    // The transport does not report the missed messages. Member 3 discovers the gap from the latest certified
+    // record, which the next author sends with its proposal.
     let last = world.router.log.len() as u64;
     let feed = conclave_conversation::engine::Feed::Conversation(*everyone.conversation_id());
     world.members[3].feeds.insert(feed, last);

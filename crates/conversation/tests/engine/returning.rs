@@ -235,8 +235,8 @@ fn one_step_opens_few_of_many_false_heads() {
     world.restart(AWAY);
     read_one(&mut world);
     let opened = world.engine(AWAY).work().opened;
-    // The envelope that was actually delivered may account for one more opened message, on top of the
-    // look-ahead.
+    // The limit applies to the messages opened while looking ahead. The envelope that was actually delivered
+    // may account for one more.
     assert!((LOOK_AHEAD_OPENED_MAX..=LOOK_AHEAD_OPENED_MAX + 1).contains(&(opened as usize)));
 }
 

@@ -261,7 +261,8 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
         assert!(rows::<StagedRecordRow>(&world, member).is_empty());
         assert!(world.members[member].ignored.contains(&Ignored::TopicUnconfirmed));
     }
-    // Only member 3's topic signature was missing, so supplying it lets the record be staged.
+    // Only member 3's topic signature (its promise to keep reading the topic) is missing, so supplying it
+    // lets the record be staged.
     assert_eq!(
         world.engine(0).stall(everyone.conversation_id()).unwrap().members,
         [world.members[3].id()]

@@ -144,7 +144,8 @@ fn a_conflict_to_an_initial_is_settled_by_one_retry_that_spends_no_attempt() {
     world.answer(0, |_| SendOutcome::IdempotencyConflict);
     let retry = world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
     assert_eq!(retry.mode, SendMode::Retry);
-    // Two attempts are used: the first send, and the new send after the retry identity was lost. One is left.
+    // Two of the three send attempts are now used: the first send, and the fresh send that followed when the
+    // Router did not recognise the retry.
     world.answer(0, |_| SendOutcome::IdempotencyConflict);
     world.answer(0, |_| SendOutcome::RetryIdentityUnknown);
     let last = world.answer(0, accepted);

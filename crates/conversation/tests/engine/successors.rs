@@ -106,7 +106,7 @@ fn among_seven_two_votes_do_not_convert_and_three_do() {
     let (mut world, everyone) = alone_of(7);
     let record = successor(&world, &everyone, &[1, 2, 3, 4, 5]);
     show(&mut world, &everyone, 1, &record, &[1, 2]);
-    // Repeated and relayed votes still count as two voters.
+    // Member 2 relays the same two votes again, which must not increase the number of voters.
     show(&mut world, &everyone, 2, &record, &[2, 1]);
     assert!(!staged(&world, &record));
     show(&mut world, &everyone, 3, &record, &[3]);
@@ -129,7 +129,7 @@ fn a_flood_of_votes_leaves_one_of_each_member_and_nothing_in_the_store() {
     assert_eq!(world.members[0].store.snapshot(), before);
     // The flood displaces no other member's vote: three honest votes still stage the record.
     show(&mut world, &everyone, 1, &record, &[1, 2]);
-    // Relaying a member's older vote does not displace its current vote either.
+    // Relaying member 1's vote for another record does not displace its vote for this record either.
     let older = vote_for(&world, &everyone, 1, RecordHash::from_bytes([200; 32]));
     inject_plaintext(&mut world, &everyone, 6, &older.encoded().to_canonical_bytes());
     show(&mut world, &everyone, 3, &record, &[3]);

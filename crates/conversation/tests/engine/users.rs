@@ -1,5 +1,5 @@
-//! Tests that standings (such as known or blocked) and quotas apply per user, not per device. Member 0 makes
-//! the decisions.
+//! Tests that being known or blocked, and storage quotas, apply per user rather than per device. Member 0 is
+//! the agent that accepts or blocks the others.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
 use conclave_conversation::engine::{Accept, Choice, Ignored, PushReceiver, SendError, Standing};
@@ -188,7 +188,7 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
         .engine(0)
         .push_topics(PushReceiver::Person { wants_invitations });
     let carols = world.keys(&world.membership(&[0, 2])).topic();
-    // The invitation topic and Carol's entry in its allowlist come first.
+    // The first two push topics are the invitation topic and the topic that allows invitations from Carol.
     assert!(matches!(&topics[..], [_, _, only] if only.topic == carols.as_bytes()));
 }
 

@@ -42,7 +42,7 @@ fn a_post_that_waits_behind_another_members_lock_is_reported_and_so_is_its_end()
     world.crash(3);
     let first = world.send(1, &everyone, "locked first");
     world.settle();
-    // This post cannot be proposed yet, so it is never resent.
+    // This post cannot be proposed while member 1's post is locked, so there is no proposal to resend.
     let own = world.send(0, &everyone, "behind it");
     world.settle();
     assert!(

@@ -234,7 +234,8 @@ fn a_key_beside_another_store_or_none_signs_nothing() {
             "{found:?}: {refused:?}"
         );
     }
-    // A store that has a key but was never started has signed nothing.
+    // A store that has a key but on which no endpoint has ever run has signed nothing, so it is safe to
+    // reopen.
     let young = Found {
         was_started: false,
         is_bound: false,

@@ -94,7 +94,8 @@ fn a_candidate_is_staged_neither_behind_a_staged_successor_nor_beside_another_of
 // CONV-G07
 #[test]
 fn a_completed_reanchor_takes_the_lock_at_its_head_and_everything_kept_about_it() {
-    // Votes complete the re-anchor while the store has another candidate for the same anchor.
+    // First case: a locally staged re-anchor completes while the store has another candidate that would
+    // replace the same anchor.
     let store = store();
     applied(&store, locking(HEAD, "a"));
     applied(
@@ -136,7 +137,8 @@ fn a_completed_reanchor_takes_the_lock_at_its_head_and_everything_kept_about_it(
     assert_eq!(apply(&store, leave(&chosen, released)), Ok(Outcome::Existing));
     require_only_the_genesis_is_left(&store, "anc_2");
 
-    // The re-anchor is adopted while the store has a staged successor and no candidate.
+    // Second case: a re-anchor that other members completed is adopted, while the store has a staged record
+    // after the head and no re-anchor candidate.
     let store = super::store();
     stage_a(&store);
     let leave = leave(&chosen, Some(head_lock("a")));

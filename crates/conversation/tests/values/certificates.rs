@@ -167,7 +167,8 @@ fn a_post_needs_its_author_among_the_quorum() {
 #[test]
 fn an_action_signature_is_no_durability_vote() {
     let conversation = Conversation::new(4);
-    // The hashes have the same bytes, so that only the kind tells them apart.
+    // Give the record hash the same bytes as the action hash, so that only the statement's kind distinguishes
+    // a vote from a signature.
     let record = RecordHash::from_bytes(*ACTION.as_bytes());
     let votes = conversation.durability_votes(0..4, record);
     let mut entries = encoded(&votes);
@@ -428,7 +429,8 @@ fn a_remembered_message_gives_the_same_evidence_and_does_not_vouch_for_another()
         assert_eq!(verified.as_ref(), Ok(&evidence));
         assert_eq!(memory.len(), 1);
     }
-    // The same agent id with a different agent card must miss the cache.
+    // Evidence that was verified under one agent card must not be served from the cache for a different card
+    // with the same agent id.
     let impostors = Conversation::of(
         (0..4)
             .map(|number| Agent::named(number, &format!("other-{number}"), WIRE_VERSION))

@@ -299,7 +299,8 @@ fn content_takes_exactly_32768_bytes_at_most() {
         try_tamper(&intent, |json| json["content"] = json!(padded(32_769))),
         None
     );
-    // The limit counts the escaped bytes.
+    // The content size limit applies after JSON escaping, which turns each of these characters into six
+    // bytes.
     let escaped = vec![ContentPart::Text {
         text: "\u{1}".repeat(6_000),
     }];

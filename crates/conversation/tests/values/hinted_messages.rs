@@ -1,4 +1,5 @@
-//! Tests the wire forms of outer messages, and their hints (decision 0055).
+//! Tests the wire forms of outer messages, and their hints, the unsigned labels that give each message's kind
+//! (decision 0055).
 
 use conclave_conversation::binding::{
     FramingError, Hint, HintedMessage, MESSAGES_PER_ENVELOPE_MAX, TopicContent,
@@ -55,7 +56,8 @@ fn vote(group: &Conversation) -> Plaintext {
     vote.encoded().clone().into()
 }
 
-/// Returns a message of each kind, with its expected hint and the first byte of its wire form.
+/// Returns a message of each kind, with its expected hint (its unsigned kind label) and the first byte of its
+/// wire form.
 fn samples(group: &Conversation) -> Vec<(Plaintext, Hint, u8)> {
     let genesis = group.certified_genesis(0, "first");
     let first = *genesis.record().hash();

@@ -222,7 +222,8 @@ fn a_struct_written_as_an_array_or_with_a_member_twice_is_refused() {
     assert!(decode::<Open>(br#"{"name":"a","name":"a"}"#, LIMITS).is_err());
 }
 
-// Fails if a dependency enables serde_json's `raw_value` or `arbitrary_precision` feature.
+// This test fails if a dependency enables serde_json's `raw_value` or `arbitrary_precision` feature, which
+// give certain member names a special meaning.
 #[test]
 fn no_member_name_has_a_special_meaning() {
     for name in ["$serde_json::private::RawValue", "$serde_json::private::Number"] {

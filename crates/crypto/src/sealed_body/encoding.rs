@@ -26,7 +26,7 @@ pub(super) struct Bindings {
     pub(super) sender: AgentId,
 }
 
-/// The protected header: its bindings and its encoded text.
+/// A sealed body's protected header: the values that it binds to the ciphertext, and its encoded text.
 #[derive(Clone, Debug)]
 pub(super) struct Protected {
     bindings: Bindings,

@@ -94,7 +94,8 @@ mod tests {
         }
     }
 
-    /// Only 40-byte wrappings are tested, because the parser rejects other lengths.
+    /// Checks AES key wrap against the Wycheproof vectors. Only 40-byte wrapped keys are tested, because the
+    /// parser rejects other lengths.
     #[test]
     fn wycheproof_agrees_on_every_wrapping_of_32_bytes_by_32_bytes() {
         let set = keywrap::TestSet::load(keywrap::TestName::AesKeyWrap).unwrap();

@@ -212,7 +212,8 @@ impl Seal {
         local_key: &AgentKey,
         message: &SignedMessage,
     ) -> Result<(Self, Vec<u8>), SealedBodyOpeningError> {
-        // A key and its negation share one X25519 secret, so key agreement alone cannot tell them apart.
+        // Check explicitly that the key matches the card. An Ed25519 key and its negation share one X25519
+        // secret, so decryption alone would succeed for both.
         if local_card.public_key() != local_key.public_key() {
             return Err(SealedBodyOpeningError);
         }

@@ -81,7 +81,8 @@ impl EncodedSignedMessage {
         }
         let is_signed = self.0.jws.is_signed_by(&key);
         if is_signed {
-            // Only the first key is cached. Any other key is verified each time.
+            // The cache holds only the first key under which the signature verified, so the signature is
+            // verified again each time for any other key.
             let _ = self.0.verified_under.set(key);
         }
         is_signed

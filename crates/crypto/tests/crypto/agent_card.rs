@@ -158,7 +158,7 @@ fn a_key_identifier_is_the_uri_of_a_thumbprint() {
         &registry.replace("sha-256", "sha-512"),
         &registry[..registry.len() - 1],
         &format!("{registry}A"),
-        // The same 32 bytes with an unused bit set.
+        // The correct thumbprint, but with an unused bit set in its last base64url character.
         &format!("{}l", &registry[..registry.len() - 1]),
     ] {
         assert!(!reads(wrong), "{wrong}");

@@ -225,8 +225,8 @@ fn a_card_of_the_negated_key_opens_nothing() {
         &mut SeededRandomness::new(1),
     )
     .unwrap();
-    // A's X25519 secret does unwrap the entry, so only the mismatch between card and key can make `open` fail
-    // below.
+    // The body does decrypt with agent A's X25519 secret, so only the mismatch between card and key can make
+    // `open` fail below.
     assert!(opens_for_a(&to_a(&body)));
     assert_eq!(open(&card, &key_a(), &to_a(&body)), Err(SealedBodyOpeningError));
 }

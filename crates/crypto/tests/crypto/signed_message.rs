@@ -59,7 +59,7 @@ fn one_to_128_recipients_can_be_addressed() {
     assert_eq!(sign(&ids), Err(SignedMessageSigningError));
     assert_eq!(sign(&[ids[0], ids[1], ids[0]]), Err(SignedMessageSigningError));
 
-    // Decoding enforces the same limit.
+    // Decoding enforces the same limit on the number of recipients as signing.
     let message = sign(&ids[..RECIPIENTS_MAX])
         .unwrap()
         .encoded()
@@ -175,8 +175,8 @@ fn a_message_of_a_version_that_is_not_accepted_is_refused() {
     );
 }
 
-/// Each modification is tried twice: once with the sender's original signature, and once signed with another
-/// agent's key.
+/// Checks that any single modification of a message is rejected. Each is tried twice: once with the sender's
+/// original signature, and once signed with another agent's key.
 #[test]
 fn any_single_change_is_refused() {
     let bytes = two_recipients();

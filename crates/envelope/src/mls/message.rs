@@ -40,8 +40,8 @@ pub struct Framing<'a> {
     pub epoch: u64,
     /// The type of content in the message.
     pub content_type: ContentType,
-    /// Whether the message is a PrivateMessage with empty sender data. MLS never produces such messages,
-    /// whereas certified conversations always do.
+    /// Whether the message is a PrivateMessage with empty sender data. Real MLS groups never produce such
+    /// messages, whereas every message of a certified conversation has this form.
     pub lacks_sender: bool,
     /// The length of the MLSMessage in bytes, without any trailing bytes.
     pub length: usize,

@@ -80,7 +80,8 @@ mod tests {
         ));
     }
 
-    /// Decoding this many entries just to count them could exhaust the Worker's memory.
+    /// Checks that the entry limit is enforced before decoding, because decoding a huge number of entries
+    /// just to count them could exhaust the Worker's memory.
     #[test]
     fn entries_are_counted_before_they_are_decoded() {
         let encoded = Bytes::from([0x0a, 0].repeat(1_000_000));

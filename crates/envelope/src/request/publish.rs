@@ -316,8 +316,9 @@ impl<'a> PublishBuilder<'a> {
                 format!("the request has more than {max} envelopes"),
             ));
         }
-        // Only earlier envelopes count here. The envelope that crosses the limit is kept, so that a single
-        // oversized update is reported with its own error.
+        // `self.actions` counts only the identity actions of earlier envelopes. The envelope that crosses the
+        // limit is therefore still admitted, so that a single oversized identity update is reported with its
+        // own error.
         if self.actions > ACTIONS_MAX {
             let message = format!("the request has more than {ACTIONS_MAX} identity actions");
             return Err(PublishFailure::too_large(None, message));

@@ -179,7 +179,8 @@ fn each_bound_of_a_publish_holds_exactly() {
     );
 }
 
-/// Decoding this many actions just to measure them would exhaust the Worker's memory.
+/// Checks that an identity update with too many actions is rejected before decoding, because decoding a huge
+/// number of actions could exhaust the Worker's memory.
 // API-223
 #[test]
 fn more_actions_than_an_envelope_can_hold_are_counted_and_not_decoded() {
@@ -372,7 +373,7 @@ fn wallet_signatures_are_counted_in_every_position() {
     assert!(admit(&[wallet_update(2)], &limits).is_ok());
     let failure = admit(&[welcome(1, b""), wallet_update(3)], &limits).expect_err("eleven");
     assert_eq!(index_and_reason(&failure), (Some(1), Reason::TooLarge));
-    // The limit applies to each update separately.
+    // The limit on wallet signatures applies to each identity update separately.
     let mut other = wallet_update(2);
     if let Some(Payload::IdentityUpdate(update)) = &mut other.payload {
         update.inbox_id = "0b".repeat(32);

@@ -39,7 +39,8 @@ fn a_history_is_judged_from_what_was_verified_before() {
     let expected = replayed(&log.history, &mut StateCache::new(0));
     assert_eq!(expected.entries(), 6);
     replayed(&log.history[..4], &mut cache);
-    // Cached entries are not read again, so replay works with their bytes removed.
+    // Log entries covered by a cached state are not read again, so replay succeeds even with their stored
+    // bytes removed.
     let mut hollow = log.history.clone();
     for entry in &mut hollow[..4] {
         entry.stored = bytes::Bytes::new();
@@ -99,7 +100,8 @@ fn another_history_has_another_memory() {
     assert_ne!(swapped, PrefixHash::EMPTY.then(&[2; 32]).then(&[1; 32]));
 }
 
-/// A cached state outlives its request, so it must copy its keys and count them towards the cache's budget.
+/// A cached state outlives the request that produced it, so it must hold its own copies of the members'
+/// public keys, and their size must count towards the cache's budget.
 #[test]
 fn what_is_remembered_of_updates_is_a_copy_and_is_counted() {
     let (mut log, owner, inbox) = log_of(1);

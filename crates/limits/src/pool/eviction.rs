@@ -142,8 +142,9 @@ impl State {
         }
         let (mut others, mut rivals) = self.stalled_and_rivals(caller, id, now_ns);
         let mut other_units = units_of(&others);
-        // Stop adding victims as soon as they suffice. Partly sent frames are freed only in a second pass
-        // over the list, so any surplus victim would needlessly lose its queue in the first.
+        // Stop adding victims as soon as they free enough. Eviction first drops the queued output of every
+        // listed victim, and only then their partly sent frames, so a surplus victim would lose its queued
+        // output needlessly.
         let wanted = self.held_by(caller).saturating_add(needed);
         while self.room_after(caller, own_units, other_units) < needed {
             let largest = rivals
@@ -196,9 +197,9 @@ impl State {
             })
     }
 
-    /// Returns how long the readers among one caller's `victims` may stall before other callers can evict
-    /// them. A caller whose stalled readers hold more than half of its quota is causing the shortage, so it
-    /// gets the short grace period.
+    /// Returns how long the streams and responses among one caller's `victims` may go unread before other
+    /// callers can evict them. If the stalled ones hold more than half of the caller's quota, that caller is
+    /// causing the shortage, so it gets the short grace period (`STALLED_NS`).
     fn patience_ns(&self, victims: &[Victim], now_ns: u64) -> u64 {
         let unread = victims.iter().filter(|Victim { output, .. }| {
             let since_ns = output.unread_since_ns();
@@ -215,9 +216,9 @@ impl State {
     /// Builds the `Rival` for a caller that holds `held` units, keeping only the `victims` that may be
     /// evicted without having stalled.
     ///
-    /// A transfer qualifies once it is `STALLED_NS` old. A reader qualifies only if the caller holds a large
-    /// share, because in a pool full of ordinary users, evicting readers would only make them take turns
-    /// reconnecting.
+    /// An upload or download qualifies once it is `STALLED_NS` old. A stream or response qualifies only if
+    /// the caller holds a large share of the pool, because in a pool full of ordinary users, evicting those
+    /// would only make the users take turns reconnecting.
     fn rival(&self, held: u64, mut victims: Vec<Victim>, now_ns: u64) -> Rival {
         let average = self.used / self.by_caller.len().max(1) as u64;
         let is_large = held > self.capacity / SMALL_PART && held >= average;
@@ -241,7 +242,7 @@ impl Rival {
 }
 
 /// Partitions `victims` into those that have stalled for too long and the rest. The threshold is
-/// `patience_ns` for a reader and `STALLED_NS` for a transfer.
+/// `patience_ns` for a stream or response, and `STALLED_NS` for an upload or download.
 fn split_stalled(victims: Vec<Victim>, patience_ns: u64, now_ns: u64) -> (Vec<Victim>, Vec<Victim>) {
     victims.into_iter().partition(|Victim { output, .. }| {
         let patience_ns = output.transfer_begun_ns().map_or(patience_ns, |_| STALLED_NS);

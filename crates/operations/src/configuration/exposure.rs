@@ -13,8 +13,8 @@ use crate::configuration::{Settings, Warning};
 pub struct Exposure {
     /// Whether remote machines are served even when authentication is off.
     pub(super) is_open: bool,
-    /// The allowed web origins. If unset, a public request may come from any page, but a request from this
-    /// machine only from a local page.
+    /// The allowed web origins. If unset, any page may call the deployment, except that a browser on the
+    /// deployment's own machine may call it only from a page served by that machine.
     pub(super) origins: Option<Vec<Allowed>>,
 }
 
@@ -39,8 +39,8 @@ pub struct Arrival<'a> {
     pub address: Option<IpAddr>,
     /// Whether the request passed through a proxy, as determined by [`is_forwarded`].
     pub is_forwarded: bool,
-    /// Whether a browser sent the request for an element, for a navigation or without CORS, as determined by
-    /// [`is_embedded`].
+    /// Whether a browser sent the request to load an element such as `<img>`, to navigate, or in `no-cors`
+    /// mode, as determined by [`is_embedded`].
     pub is_embedded: bool,
     /// Whether the request is authenticated by the app's own `authenticate` hook. The hook may read cookies,
     /// which a browser attaches no matter which page makes the request.
@@ -50,8 +50,8 @@ pub struct Arrival<'a> {
 /// Returns whether a request's headers show that it passed through a proxy. `header` looks up a header by its
 /// lowercase name.
 pub fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
-    // Development servers set `x-forwarded-host` to their own local host without identifying a client, so
-    // only a public host counts.
+    // Development servers set `x-forwarded-host` to their own local host name, so this header indicates a
+    // proxy only if it contains a public host.
     let is_public = |host: String| !leads_to_this_machine(&format!("http://{host}"));
     ["forwarded", "via", "x-forwarded-for", "x-real-ip"]
         .into_iter()
@@ -82,9 +82,9 @@ impl Arrival<'_> {
             .is_none_or(|address| address.to_canonical().is_loopback())
     }
 
-    /// Returns whether the request may have come from a browser on this machine. A page chooses the host and
-    /// can add forwarding headers, so neither proves anything. A public host name is only trusted if a TLS
-    /// certificate vouches for it.
+    /// Returns whether the request may have come from a browser on this machine. A web page chooses the
+    /// request's host name and can add forwarding headers, so neither rules that out. A public host name is
+    /// only trusted if a TLS certificate vouches for it.
     fn may_be_from_local_browser(&self) -> bool {
         let has_certified_name =
             Origin::of(self.url).is_ok_and(|own| own.is_https() && own.public_domain().is_some());
@@ -123,7 +123,7 @@ impl Settings {
     /// as in production.
     ///
     /// # Errors
-    /// UNAUTHENTICATED unless the deployment is open.
+    /// UNAUTHENTICATED unless the operator has declared the deployment open to unauthenticated callers.
     pub fn check_stranger(&self) -> Result<(), Status> {
         if self.exposure.is_open {
             return Ok(());
@@ -135,8 +135,9 @@ impl Settings {
     /// any limit, or the caller's IP address would be charged for requests made by a third-party page.
     ///
     /// # Errors
-    /// UNAVAILABLE for a public request if authentication is off and the deployment is not open.
-    /// PERMISSION_DENIED for a page whose origin is not allowed, and for an [embedded](is_embedded) request.
+    /// UNAVAILABLE for a request from another machine if authentication is off and the operator has not
+    /// declared the deployment open to everyone. PERMISSION_DENIED for a page whose origin is not allowed,
+    /// and for an [embedded](is_embedded) request.
     pub fn check_arrival(&self, arrival: &Arrival<'_>) -> Result<(), Status> {
         if let Some(warning @ Warning::NotOpen) = self.warning_at(arrival) {
             return Err(Status::unavailable(warning.to_string()));

@@ -142,7 +142,8 @@ impl Settings {
         Ok(settings)
     }
 
-    /// Returns the GetConfiguration response, assuming the largest possible key set if keys are fetched.
+    /// Returns the largest GetConfiguration response that these settings can produce. If the token signing
+    /// keys are fetched from a URL, the largest possible key set is assumed.
     fn longest_published(&self) -> GetConfigurationResponse {
         let mut published = self.backend.to_wire();
         let is_fetched = self

@@ -46,7 +46,8 @@ pub const CHAIN_VARIABLES: &str = "CONCLAVE_CHAIN_<number>_RPC_URL";
 /// The name patterns of the rate variables.
 const RATE_VARIABLES: [&str; 2] = ["CONCLAVE_RATE_<category>", "CONCLAVE_RATE_<category>_<kind>"];
 
-/// Returns the names of all variables. [`CHAIN_VARIABLES`] represents all chains.
+/// Returns the names of all configuration variables. The per-chain variables appear once, as the pattern
+/// [`CHAIN_VARIABLES`].
 #[must_use]
 pub fn all_names() -> Vec<String> {
     let named = NAMED.iter().map(|(name, _)| format!("{PREFIX}{name}"));
@@ -60,7 +61,8 @@ pub fn all_names() -> Vec<String> {
         .collect()
 }
 
-/// Returns the variable name for a published limit.
+/// Returns the name of the configuration variable that sets `key`, one of the limits that are published to
+/// clients.
 fn of_limit(key: &str) -> String {
     format!("{PREFIX}{}", key.to_ascii_uppercase())
 }
@@ -219,7 +221,8 @@ fn of_credentials(error: credentials::ConfigurationError) -> ConfigurationError 
     }
 }
 
-/// Builds the public authentication settings (CONF-068). Fetched keys are added later.
+/// Builds the authentication settings that are published to clients (CONF-068). Signing keys that are fetched
+/// from a URL are added later.
 fn published(credentials: &Credentials) -> AuthConfiguration {
     let expectations = &credentials.expectations;
     AuthConfiguration {

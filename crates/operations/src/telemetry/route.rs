@@ -9,7 +9,8 @@ pub struct Route {
 /// The label for an unknown path.
 const UNKNOWN: &str = "unknown";
 
-/// The paths of the two streaming RPCs. The health service's Watch is labelled as unary.
+/// The path of the bidirectional streaming RPC. Only this and `SERVER_STREAM` are labelled as streams; the
+/// health service's Watch is labelled as unary.
 const BIDIRECTIONAL: &str = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const SERVER_STREAM: &str = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
 /// The path prefix of health RPCs, which are neither counted nor logged.

@@ -90,7 +90,8 @@ fn unused_topics(sql: &impl Sql, version: u64, now_ms: u64) -> Result<Vec<Bytes>
             )?,
         }
     }
-    // If any topics are unused, `released` schedules the next step instead.
+    // A full batch means that more topics may need checking, so schedule another maintenance step. If the
+    // batch had unused topics, `released` schedules that step instead.
     if unused.is_empty() && rows.len() == STEP_TOPICS as usize {
         schedule(sql, now_ms + STEP_PAUSE_MS)?;
     }

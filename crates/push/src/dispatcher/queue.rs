@@ -1,5 +1,5 @@
-//! The queue of one lane's recipients that are due for a push, served round robin by account. Start at
-//! `Queue::refill`.
+//! The queue of recipients that are due for a push in one lane (browsers, webhooks or the Worker's own
+//! agents), served round robin by account. Start at `Queue::refill`.
 //!
 //! The durable queue is the column `recipient.due_ms`. This module caches its front, to avoid re-reading rows
 //! for every push. Entries can be stale, so the caller checks each against its row.
@@ -14,8 +14,8 @@ use conclave_sql::{Sql, SqlError, Value};
 
 use super::slots::{Candidate, Lane};
 
-/// The maximum number of due recipients that each lane reads ahead into memory. The rest wait in the order in
-/// which they became due.
+/// The maximum number of recipients due for a push that each queue reads ahead into memory. The rest wait in
+/// the database, in the order in which they became due.
 pub const READ_AHEAD_MAX: usize = 10_000;
 /// The number of additions after which a full queue is reloaded from the database. The amortised cost is ten
 /// rows read per addition.
@@ -80,9 +80,9 @@ impl Queue {
         self.clear_if_clogged();
     }
 
-    /// Clears the queue if it is full and may be clogged with stale entries. Such an entry is only dropped
-    /// when it gets a slot, so a caller with no free slots could otherwise starve everyone else by repeatedly
-    /// moving or deleting its recipients.
+    /// Clears the queue if it is full and may be clogged with stale entries. A stale entry is only discovered
+    /// when a concurrency slot is free for it, so an account that is at its concurrency limit could otherwise
+    /// fill the queue and starve everyone else, by repeatedly changing or deleting its recipients.
     fn clear_if_clogged(&mut self) {
         if self.candidates.len() >= READ_AHEAD_MAX && self.added >= ADDED_MAX {
             self.clear();

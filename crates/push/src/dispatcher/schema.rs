@@ -15,8 +15,9 @@ const ACCOUNT: &str = "CREATE TABLE account (
     subscriptions INTEGER NOT NULL DEFAULT 0
 ) WITHOUT ROWID";
 
-/// The table of push recipients. A recipient gets no push before `rest_ms`, and no push for a Welcome before
-/// `welcome_ms`. `due_ms` is NULL if no delivery is pending.
+/// The table of push recipients. A recipient gets no push before the time `rest_ms`, and no push for a
+/// Welcome (an invitation to a group) before the time `welcome_ms`. `due_ms` is NULL if no delivery is
+/// pending.
 const RECIPIENT: &str = "CREATE TABLE recipient (
     id BLOB PRIMARY KEY,
     account TEXT NOT NULL,

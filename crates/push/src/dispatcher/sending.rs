@@ -21,14 +21,15 @@ use crate::{
     webhook::Notification,
 };
 
-/// The minimum interval between two Welcome pushes to the same browser, in milliseconds. They are throttled
-/// because any stranger can publish a Welcome.
+/// The minimum interval between two pushes to the same browser for Welcome messages (invitations to a group),
+/// in milliseconds. They are throttled because anyone can publish a Welcome.
 const WELCOME_REST_MS: u64 = 10 * 60 * 1_000;
 /// The delay, in milliseconds, of the watchdog alarm that retries in-flight attempts if a crash interrupts
 /// them.
 const WATCHDOG_MS: u64 = ATTEMPT_DEADLINE_MS as u64 + 5_000;
 
-/// Selects the times at which maintenance and each lane's next recipient become due.
+/// The query that selects when maintenance is next due, and when the next push is due in each lane (class of
+/// recipients).
 const NEXT_TIMES: &str = "SELECT chores_ms FROM state \
      UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?2 AND due_ms > ?1 \
      UNION ALL SELECT min(due_ms) FROM recipient WHERE lane = ?3 AND due_ms > ?1 \
@@ -249,7 +250,7 @@ impl Dispatcher {
         Ok(times.into_iter().flatten().min())
     }
 
-    /// Returns the lane's next recipient for which a slot is available.
+    /// Returns the next queued recipient in `lane` for which the concurrency limits allow a push attempt.
     fn next_candidate(&self, lane: Lane, now_ms: u64) -> Option<Candidate> {
         let slots = self.slots.borrow();
         let first = || {
@@ -259,8 +260,9 @@ impl Dispatcher {
         slots.has_room(lane).then(first).flatten()
     }
 
-    /// Clears the in-memory queues and VAPID tokens after a failed transaction. The rollback leaves a
-    /// dequeued recipient still due, and discards a newly generated VAPID key.
+    /// Clears the in-memory queues and cached VAPID tokens after a failed transaction. Both may be out of
+    /// date, because a recipient that was dequeued is due again after the rollback, and a newly generated
+    /// VAPID key has been discarded.
     fn clear_caches(&self) {
         self.vapid_tokens.borrow_mut().clear();
         for lane in Lane::ALL {

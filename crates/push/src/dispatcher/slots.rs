@@ -1,9 +1,9 @@
-//! Concurrency limits for push attempts, so that no lane, slow host or account can occupy all slots. Start at
-//! `Slots::admits`.
+//! Concurrency limits for push attempts, so that no lane (class of recipients), slow host or account can
+//! occupy all slots. Start at `Slots::admits`.
 //!
 //! A recipient has at most one attempt in flight. Within a lane, an account has at most one per host, so it
-//! never takes both slots of a shared host. A push service that responds promptly is exempt from the host and
-//! account limits, because callers cannot make it slow.
+//! never takes both of the slots allowed for a host that it shares with other accounts. A push service that
+//! responds promptly is exempt from the host and account limits, because callers cannot make it slow.
 
 use std::collections::VecDeque;
 

@@ -107,11 +107,13 @@ impl Dispatcher {
         })
     }
 
-    /// Applies the whole update and renews the recipient. A new subscription starts at its topic's entry in
-    /// `heads`, while an existing one keeps its starting point (PUSH-216).
+    /// Applies the whole subscription update and renews the recipient. A new subscription starts after its
+    /// topic's newest sequence id, as given in `heads`, while an existing one keeps its starting point
+    /// (PUSH-216).
     ///
     /// # Errors
-    /// Same as [`Dispatcher::begin_update`], because other requests may have run in between.
+    /// Same as [`Dispatcher::begin_update`], whose checks are repeated because other requests may have run
+    /// since then.
     pub fn end_update(
         &self,
         sql: &impl Sql,

@@ -94,7 +94,7 @@ fn a_list_says_that_there_is_more_exactly_when_there_is() {
     assert_eq!((all(None).agent_cards.len(), all(None).has_more), (0, false));
     let card = registered(&registry, 1, "alice-agent");
     assert_eq!((all(None).agent_cards.len(), all(None).has_more), (1, false));
-    // The bound is exclusive, and need not be the id of any agent.
+    // `after_agent_id` is an exclusive bound, and need not be the id of any agent.
     assert_eq!(all(Some(card.agent_id().to_string())).agent_cards.len(), 0);
     assert_eq!(
         all(Some(AgentId::from_bytes([0; 16]).to_string()))

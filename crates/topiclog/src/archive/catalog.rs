@@ -8,8 +8,9 @@ use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::store::{Location, lender_and_name};
 
-/// The table of archive segments. `volume` is NULL for a segment in the bucket. At `due_ms`, a used segment
-/// is rewritten and an unused one is deleted.
+/// The table of archive segments. `volume` identifies the Durable Object that stores the segment, or is NULL
+/// if it is in the deployment's bucket. At `due_ms`, a segment that envelopes still point to is rewritten,
+/// and any other is deleted.
 pub(crate) const SEGMENT_TABLE: &str = "CREATE TABLE segment (
     id INTEGER PRIMARY KEY,
     volume INTEGER,
@@ -56,7 +57,8 @@ pub(crate) struct Progress {
     pub(crate) oldest_ms: Option<u64>,
     /// The total size of the listed segments, excluding those borrowed from another shard after a reshard.
     pub(crate) bytes: u64,
-    /// The value of `CONCLAVE_RESTORED` at the time of the last search for orphaned segments.
+    /// The value of `CONCLAVE_RESTORED`, which the operator changes after rolling back storage, at the time
+    /// of the last search for orphaned segments.
     pub(crate) restore_label: String,
     /// Whether a restore or a reshard has replaced the database since the last search for orphaned segments.
     pub(crate) is_restored: bool,

@@ -29,8 +29,8 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// timed-out write to finish.
 pub(crate) const ABANDONED_MS: u64 = 60 * 60 * 1_000;
 
-/// The minimum value of `keep_deleted_days`. It makes an unused segment outlive any backup snapshot, so
-/// backups need not lock the archive.
+/// The minimum value of `keep_deleted_days`. An archive segment that is no longer used is therefore kept for
+/// longer than any backup snapshot lasts, so backups need not lock the archive.
 pub const KEEP_DELETED_DAYS_MIN: u32 = 2;
 const _: () = assert!(KEEP_DELETED_DAYS_MIN as u64 * DAY_MS > SNAPSHOT_LIFETIME_MS);
 

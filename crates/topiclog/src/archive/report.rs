@@ -22,8 +22,8 @@ pub struct ShardStorage {
     pub archive_bytes: u64,
     /// How overdue the oldest body awaiting archiving is, in seconds.
     pub archive_lag_seconds: u64,
-    /// Whether the shard is full enough to lower its storage budgets even though archiving is keeping up, in
-    /// which case archiving will not relieve it.
+    /// Whether the shard needs relief that archiving cannot provide: it is so full that callers' storage
+    /// budgets are being reduced, even though archiving is keeping up.
     pub needs_more_shards: bool,
     /// Whether a reshard has paused publishing on the shard.
     pub is_paused: bool,

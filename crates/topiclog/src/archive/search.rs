@@ -53,8 +53,8 @@ fn add_unlisted(
     names: &[String],
     now_ms: u64,
 ) -> Result<(), SqlError> {
-    // Restoring a backup is irreversible, so its orphans can be deleted soon. A return to an earlier point in
-    // time can be undone, so its orphans are kept longer.
+    // Restoring a backup is irreversible, so the segments that it orphans can be deleted soon. A
+    // point-in-time recovery can be undone, so the segments that it orphans are kept longer.
     let keep_ms = match Progress::load(sql)?.is_restored {
         true => ABANDONED_MS,
         false => settings.keep_deleted_ms(),

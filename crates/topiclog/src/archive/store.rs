@@ -1,4 +1,5 @@
-//! Writes, reads, lists and deletes the segments of one object, in the bucket or in the object's volumes.
+//! Writes, reads, lists and deletes the archive segments of one Durable Object. They are stored in the
+//! deployment's bucket or in volumes (separate Durable Objects that hold only segments).
 
 use std::cell::Cell;
 
@@ -31,7 +32,7 @@ pub(crate) enum Location {
     Volume(u32),
 }
 
-/// The object that a set of segments belongs to, and whose catalog lists them.
+/// The Durable Object that a set of archive segments belongs to, and whose catalog lists them.
 #[derive(Clone, Copy, Debug)]
 enum Owner {
     Shard(u32),
@@ -55,7 +56,8 @@ pub(crate) fn lender_and_name(listed: &str) -> (Option<u32>, &str) {
         .map_or((None, listed), |(lender, name)| (lender.parse().ok(), name))
 }
 
-/// The storage for one object's archive segments, in the bucket or in the object's volumes.
+/// The storage for one Durable Object's archive segments, either in the deployment's bucket or in volumes
+/// (separate Durable Objects that hold only segments).
 #[derive(Debug)]
 pub(crate) struct Store<P> {
     platform: P,
@@ -148,8 +150,8 @@ impl<P: ObjectPlatform> Store<P> {
         let requests = ranges.chunk_by(|one, next| place(one) == place(next) && one.0 != Location::Bucket);
         let answers = stream::iter(requests).map(|ranges| self.get_together(ranges));
         let parts = answers.buffered(REQUESTS_AT_ONCE).try_concat().await;
-        // Report even a timeout as UNAVAILABLE, because a streaming client would take DEADLINE_EXCEEDED to
-        // mean that it had missed a Ping.
+        // Report every failure as UNAVAILABLE, even a timeout, because a streaming client would take
+        // DEADLINE_EXCEEDED to mean that it had failed to respond to a Ping.
         let parts = parts.map_err(|failure| {
             Status::unavailable(format!("failed to read the archive: {}", failure.message))
         })?;

@@ -25,14 +25,14 @@ use crate::{
 /// The maximum size of one step of a file transfer, and thus of a stored piece. A piece must fit in one
 /// backup page.
 const STEP_BYTES: u64 = 1 << 20;
-/// The size of a transfer step when memory is scarce. It fits in the pool's reserve, so a few callers cannot
-/// starve the others.
+/// The number of bytes that a file transfer moves per step when memory is scarce. It fits in the part of the
+/// memory pool that is reserved for callers that hold very little, so a few callers cannot starve the others.
 const SMALL_STEP_BYTES: u64 = 64 << 10;
 /// The memory that must remain free after a download takes a full-size step, so that full-size steps alone
 /// never exhaust the pool.
 const LARGE_STEP_SPARE_BYTES: u64 = 1 << 20;
-/// The minimum size at which a transfer step is accounted, however few bytes it moves. This bounds the number
-/// of concurrent transfers.
+/// The minimum size assumed when reserving memory for one step of a file transfer, however few bytes the step
+/// moves. This bounds the number of concurrent transfers.
 const COUNTED_BYTES_MIN: u64 = 8 << 10;
 /// The backoff delays between retries of a call to the files object, in milliseconds. Calls are retried
 /// because one failed step would waste the whole transfer.

@@ -42,7 +42,8 @@ pub(super) fn is_known(service: &str) -> bool {
     SERVICES.contains(&service)
 }
 
-/// The shortest deadline at which a failed health check counts as evidence that an object is down.
+/// The shortest timeout, in milliseconds, with which a failed health check counts as evidence that a Durable
+/// Object is down.
 const FAIR_DEADLINE_MS: u32 = 500;
 
 impl<P: Platform> Backend<P> {

@@ -112,13 +112,14 @@ pub struct Backend<P: Platform> {
     platform: P,
     configuration: Rc<Configuration>,
     isolate: Rc<Isolate>,
-    /// The mapping from topics to shards. Valid only in a backend created by `rerouting` or `routed_by`.
+    /// The mapping from topics to shards. Valid only in a `Backend` that was created for a specific shard
+    /// count, by `rerouting` or `routed_by`.
     routing: Routing,
     /// Whether an object has rejected a call because `routing` assumes the wrong shard count. Tracked
     /// separately because the RPC itself may report a different error.
     was_moved: Cell<bool>,
-    /// The Router instance most recently reported by an object, cached for RPCs that respond without calling
-    /// one.
+    /// The Router instance most recently reported by a Durable Object, cached for RPCs that respond without
+    /// calling any Durable Object.
     router_instance: Rc<RefCell<Option<String>>>,
     links: Option<ShardLinks<P>>,
 }
@@ -318,7 +319,8 @@ impl<P: Platform> Backend<P> {
         .map(Vec::from)
     }
 
-    /// Returns the object that acts as the Sequencer.
+    /// Returns the Durable Object that allocates sequence ids: the Sequencer, or the shard itself in a
+    /// single-shard deployment.
     fn sequencer(&self) -> ObjectName {
         ObjectName::sequencer(self.routing.shard_count())
     }

@@ -257,7 +257,7 @@ impl<P: Platform> Backend<P> {
         Ok(ObjectName::Shard(self.routing.shard_of(topic.as_bytes())))
     }
 
-    /// Returns all of the deployment's objects, starting with the one that acts as the Sequencer.
+    /// Returns all of the deployment's Durable Objects, starting with the one that allocates sequence ids.
     pub(super) fn objects(&self) -> Vec<ObjectName> {
         let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
         let mut objects = Vec::from_iter(

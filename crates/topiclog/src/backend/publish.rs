@@ -104,8 +104,8 @@ impl<P: Platform> Backend<P> {
         self.heard(answer::decode(answered?))
     }
 
-    /// Returns the error with the lowest index: `failure`, unless an earlier envelope fails validation
-    /// (API-223). An outage during that validation does not count as a failure.
+    /// Returns the status for the first invalid envelope of a publish: `failure`, unless one of the envelopes
+    /// `before` it fails validation (API-223). If an outage prevents validating those, `failure` is reported.
     async fn lowest_refusal(
         &self,
         before: &AdmittedPublish,

@@ -64,8 +64,9 @@ impl<P: Platform> Backend<P> {
         let read = async |shard: u32, bytes: u64, pages: &[PageResponse]| -> Result<PageResponse, Status> {
             let room = missing(pages);
             if room == 0 {
-                // The page is full. This shard rejected the earlier read as too large, so it must have more
-                // envelopes.
+                // The other shards have already supplied as many envelopes as the query asked for, so skip
+                // this shard. It is only being retried because its envelopes exceeded the memory allowed for
+                // the first attempt, so report that it has more.
                 return Ok(empty_page(true));
             }
             let request = request(shard, room, bytes);

@@ -1,8 +1,9 @@
-//! Gives each caller a quota of an isolate's memory and of its connections to chain nodes (docs/limits.md).
+//! Gives each caller a quota of an isolate's memory and of its connections to blockchain nodes
+//! (docs/limits.md).
 //!
 //! Each resource is a [`Pool`], from which a call acquires a lease before it allocates. If the caller has no
-//! capacity left, the call retries with exponential backoff for a few seconds, evicting readers and transfers
-//! where it can, and is rejected if that fails.
+//! capacity left, the call retries with exponential backoff for a few seconds, evicting unsent responses,
+//! stream output and unfinished transfers where it can, and is rejected if that fails.
 
 use std::cell::RefCell;
 
@@ -29,16 +30,16 @@ const WAIT_MS_MAX: u32 = 5_000;
 /// How often a call that is waiting for a lease attempts an eviction, in milliseconds. Running calls usually
 /// free enough capacity sooner.
 const EVICTION_INTERVAL_MS: u32 = 1_000;
-/// How long a call waits before it also evicts partially sent frames, in milliseconds. The affected streams
-/// end without a status.
+/// How long a call waits for memory before it also evicts streams' partially sent frames, in milliseconds.
+/// The affected streams end without a status.
 const EVICT_ALL_AFTER_MS: u32 = 4_000;
 /// The maximum delay between two attempts to acquire a lease, in milliseconds.
 const BACKOFF_MS_MAX: u32 = 200;
 
 /// The memory overhead of a call, excluding its messages, in bytes.
 pub(super) const CALL_BYTES: u64 = 4 << 10;
-/// The size of the memory pool for slow requests from callers that have not been admitted, in bytes. It is a
-/// separate pool because anyone can fill it.
+/// The size of the memory pool for slow requests whose callers have not yet passed the admission checks
+/// (`Backend::admit`), in bytes. It is a separate pool because anyone can fill it.
 const UNADMITTED_BYTES_MAX: u64 = 8 << 20;
 /// The maximum number of health Watch streams per isolate. Each uses about 16 KiB, and anyone can open one.
 const WATCHES_MAX: u64 = 256;
@@ -137,8 +138,8 @@ impl<P: Platform> Backend<P> {
             .ok_or_else(|| status::busy("memory"))
     }
 
-    /// Acquires `bytes` of memory for a caller that has not been admitted. Fails immediately instead of
-    /// waiting.
+    /// Acquires `bytes` of memory for a caller that has not yet passed the admission checks
+    /// (`Backend::admit`). Fails immediately instead of waiting.
     pub(super) fn acquire_before_admission(
         &self,
         bytes: u64,
@@ -253,8 +254,8 @@ impl<P: Platform> Backend<P> {
     ) -> bool {
         let mut slot = self.lease(&self.quotas().waiting_calls, context);
         if !slot.try_resize(1, 0) {
-            // With no slot to wait in, evict immediately. Otherwise callers that fill the memory could also
-            // take every slot and so never be evicted.
+            // Too many calls are already waiting, so make a single attempt that evicts immediately. Otherwise
+            // callers that fill the memory could also take up all the waiting slots, and so never be evicted.
             return attempt(Some(Eviction::All));
         }
         let mut waited_ms = 0;

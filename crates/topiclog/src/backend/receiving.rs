@@ -19,8 +19,8 @@ use crate::{platform::Platform, status::busy};
 const READ_BYTES_MAX: u64 = 16 << 10;
 /// How often an idle upload checks whether it has been evicted, in milliseconds.
 const EVICTION_CHECK_MS: u32 = 1_000;
-/// How long a caller that has not been admitted may take before it needs a memory lease, in milliseconds. An
-/// honest client needs only one round trip.
+/// How long a caller that has not yet passed the admission checks may take to send its input before it needs
+/// a memory lease, in milliseconds. An honest client needs only one round trip.
 const GRACE_MS: u32 = 2_000;
 
 /// How much [`Backend::receive`] should read, and how it should reserve the memory.
@@ -69,9 +69,10 @@ impl<P: Platform> Backend<P> {
         Ok((body, memory))
     }
 
-    /// Awaits `wait`, a future that waits for up to `bytes` of input from a caller that has not been
-    /// admitted. A caller that responds within the grace period needs no memory lease, so other callers
-    /// cannot block it. A slower one takes a lease from a separate pool that admitted calls never use.
+    /// Awaits `wait`, a future that waits for up to `bytes` of input from a caller that has not yet passed
+    /// the admission checks (`Backend::admit`). A caller that responds within the grace period needs no
+    /// memory lease, so other callers cannot block it. A slower one takes a lease from a separate pool that
+    /// admitted calls never use.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the caller is slow and that pool is exhausted, in which case `wait` is dropped.

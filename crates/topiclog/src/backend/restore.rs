@@ -59,11 +59,13 @@ impl<P: Platform> Backend<P> {
             sequence_id: 0,
             shard_count: layout.shard_count.max(plan.shards),
         };
-        // Stop the object that allocates ids first, because without it nothing can be published and health is
-        // NOT_SERVING. Always include the Sequencer, which knows the shard count even if shard 0 has lost its
-        // data. Shard 0 stores the resulting high-water marks before any other shard stops, and the object
-        // that restarts last keeps them until the end, so if this restore is interrupted, the next one can
-        // find every stopped shard.
+        // Stop the object that allocates sequence ids first, because without it nothing can be published and
+        // the health check reports NOT_SERVING. Always stop the Sequencer too, because it knows the shard
+        // count even if shard 0 has lost its data.
+        //
+        // Each of these objects reports high-water marks (upper bounds on the sequence ids and the shard
+        // count). Shard 0 stores them before any other shard stops, and the object that restarts last keeps
+        // them until the end, so if this restore is interrupted, the next one can find every stopped shard.
         for object in [
             ObjectName::sequencer(layout.shard_count),
             ObjectName::Sequencer,
@@ -134,8 +136,8 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Returns the objects to restore from the backup's pages, starting with the one that acts as the
-    /// Sequencer.
+    /// Returns the Durable Objects to restore from the backup's pages, starting with the one that allocates
+    /// sequence ids.
     fn objects_to_restore(&self, keep_registry: bool, has_files: bool) -> Vec<ObjectName> {
         let mut objects = self.objects();
         objects.retain(|object| *object != ObjectName::Registry || !keep_registry);

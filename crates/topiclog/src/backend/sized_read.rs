@@ -18,8 +18,8 @@ use crate::{
 const GENEROUS_READ_BYTES: u64 = 2 << 20;
 /// The memory that a read initially acquires if its caller has little memory to spare, in bytes.
 pub(super) const SMALL_READ_BYTES: u64 = 64 << 10;
-/// The divisor for a retried read's headroom: the size that the shard reported is increased by this fraction,
-/// to allow for envelopes published in the meantime.
+/// The divisor that gives a retried read's headroom. The size that the shard said it needs is increased by
+/// that size divided by this, to allow for envelopes published in the meantime.
 const HEADROOM_PART: u64 = 8;
 
 /// How the shards' responses are turned into the client's response.
@@ -40,8 +40,9 @@ impl Answers {
     }
 }
 
-/// Returns the number of bytes that each shard may load on retry, given the `sizes` that they reported as too
-/// large. A shard is allotted nothing if the shards before it can supply all of the `missing` envelopes.
+/// Returns the number of bytes that each shard may load when its read is retried. `sizes` holds what each
+/// shard needs, as reported when its first read exceeded the memory allowed. A shard is allotted nothing if
+/// the shards before it can supply all of the `missing` envelopes.
 fn allot(sizes: &[(u32, Oversize)], mut missing: u64) -> Vec<(u32, u64)> {
     let mut allotted = Vec::new();
     for (shard, size) in sizes {
@@ -88,8 +89,9 @@ impl<P: Platform> Backend<P> {
         for (shard, outcome) in shards.iter().zip(outcomes) {
             match outcome {
                 Ok(answer) => kept.push(answer),
-                // Fail early only for a single shard. With several, a shard may need less on retry because
-                // the others have filled part of the page.
+                // Reject an oversized response right away only if there is a single shard. With several, this
+                // shard may need to return less on retry, because the others have supplied some of the
+                // requested envelopes.
                 Err(Oversize { bytes, .. }) if bytes > max_bytes && shards.len() == 1 => {
                     return Err(too_long(max_bytes));
                 }
@@ -120,8 +122,9 @@ impl<P: Platform> Backend<P> {
                         kept.push(answer);
                     }
                     Err(_) if allowed_bytes >= left_bytes => return Err(too_long(max_bytes)),
-                    // The response has outgrown its headroom. Allow the maximum on the next attempt, so that
-                    // a publisher cannot keep the read retrying.
+                    // New envelopes have made the shard's response larger than the memory allotted to it.
+                    // Allow the maximum on the next attempt, so that a publisher cannot keep the read
+                    // retrying.
                     Err(_) => refused.push((shard, max_bytes)),
                 }
             }

@@ -14,8 +14,8 @@ use crate::platform::{Passed as _, Platform};
 /// The approximate encoded size of one topic in a read request, used to estimate the topic count. Each topic
 /// lookup is charged like 1 KiB of transfer.
 const TOPIC_BYTES: usize = 24;
-/// The maximum charge for the topics of one read. A much longer request is rejected before any topic is
-/// looked up.
+/// The maximum number of rate limit units charged for the topics of one read request. The charge is capped
+/// because a request with far more topics is rejected before any of them is looked up.
 const TOPIC_UNITS_MAX: usize = 2_000;
 
 impl<P: Platform> Backend<P> {

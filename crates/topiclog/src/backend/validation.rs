@@ -176,8 +176,9 @@ impl<P: Platform> Backend<P> {
             };
             match outcome {
                 Ok(validated) => conditions.add(pending, &validated, max_entries),
-                // The signature's block may have only just become stale. If a copy of the update has been
-                // stored since the log was read, treat this one as a duplicate.
+                // The wallet signature's block may have only just become too old, in which case a concurrent
+                // request may have stored the same update since the log was read. If so, treat this one as a
+                // duplicate instead of rejecting it.
                 Err(IdentityFailure::Refused(Refusal::BlockNotFresh))
                     if self.find(&[pending.entry.admitted], context).await? == [true] => {}
                 Err(IdentityFailure::Refused(refusal)) => {

@@ -63,8 +63,8 @@ impl Meter {
             .map_err(|delay_ms| rate_limited(category.name(), delay_ms))
     }
 
-    /// Charges `cost` units like [`Meter::spend`], for a step that costs more to retry. On failure, the
-    /// status carries a retry delay long enough to cover `retry_cost` units.
+    /// Charges `cost` units like [`Meter::spend`], for an operation whose retry would cost `retry_cost`
+    /// units. If the charge is rejected, the status tells the caller to wait until it can afford that retry.
     pub(crate) fn spend_part(
         &self,
         category: Category,

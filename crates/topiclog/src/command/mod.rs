@@ -143,7 +143,8 @@ pub enum Command {
     RestoreFinish {
         /// The id of the restore.
         restore: String,
-        /// Whether to keep the deployment's current Registry instead of restoring it, as in [`RestorePlan`].
+        /// Whether to keep the deployment's current Registry instead of restoring it from the backup. Same as
+        /// the field of [`RestorePlan`].
         keep_registry: bool,
         /// Whether the backup includes files, as in [`RestorePlan`].
         has_files: bool,
@@ -188,8 +189,8 @@ pub enum Step {
         /// The id of the backup.
         backup: String,
     },
-    /// Stops the object from serving, for a restore, and responds with the [`HighWater`] marks that it has
-    /// stored.
+    /// Stops the object from serving requests, for a restore, and responds with its stored [`HighWater`]
+    /// marks: upper bounds on the sequence ids and shards that were in use.
     RestoreStop {
         /// The id of the restore, which is also the new Router instance.
         restore: String,
@@ -216,8 +217,8 @@ pub enum Step {
     },
 }
 
-/// The high-water marks of a deployment that is being restored. They survive both the replacement of its data
-/// and any unfinished restore.
+/// Upper bounds on the sequence ids and shards that a deployment used before a restore. They are kept when
+/// the restore replaces the deployment's data, and when a restore is left unfinished.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HighWater {
     /// An upper bound on the sequence ids that were in use.

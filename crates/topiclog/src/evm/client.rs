@@ -178,8 +178,8 @@ impl<T: Transport> EvmChains<T> {
                 BlockChoice::Number(question.block_number),
             )
         };
-        // Fetch each chain's newest block first, so that a block mined between the two reads is found instead
-        // of being reported as missing.
+        // Fetch each chain's newest block before the blocks that the signatures refer to, so that a block
+        // mined between the two fetches is found instead of being reported as missing.
         let heads = self
             .read_headers(questions.iter().map(|question| head_key(question)), deadline_ms)
             .await;

@@ -7,8 +7,9 @@ use crate::evm::rpc::NodeFault;
 /// The maximum age of a node's newest block, in seconds. Equal to the age limit for a fresh block, because a
 /// node that lags further behind would make stale blocks look fresh.
 pub const HEAD_AGE_SECONDS_MAX: u64 = conclave_identity::signature::wallet::MAX_BLOCK_AGE_SECONDS;
-/// The maximum age, in seconds, of a node's newest block for its claim that a later block does not exist to
-/// be trusted. This is five blocks on the slowest chain in use.
+/// The maximum age of a node's newest block, in seconds, at which the node still counts as up to date. Only
+/// then is it trusted when it reports that a later block does not exist. This is five blocks on the slowest
+/// chain in use.
 pub const HEAD_CURRENT_SECONDS: u64 = 60;
 
 /// A block header, as reported by a chain node.
@@ -44,7 +45,7 @@ pub fn freshness(
             Ok(false)
         }
         Err(fault) => Err(fault),
-        // The block was mined between the two reads.
+        // The block was mined after `head` was fetched, so it is fresh.
         Ok(block) if block.block.number > head.block.number => Ok(true),
         Ok(block) => {
             let is_later = block.block.timestamp_seconds > head.block.timestamp_seconds;

@@ -175,9 +175,9 @@ const ECRECOVER: Line = Byte(1);
 /// a valid signature.
 const IS_VALID_SIGNATURE: Line = Four([0x16, 0x26, 0xba, 0x7e]);
 
-/// The threshold for suspecting that a call ran out of gas, as a right shift: it left less than 1/2^4 of the
-/// gas it started with. Each call holds back 1/64, so even four nested calls that all run out leave less than
-/// that.
+/// The right shift that gives the threshold for suspecting that a call ran out of gas: less than 1/2^4 of the
+/// initial gas is left. The EVM holds back 1/64 of the gas at each call, so even four nested calls that all
+/// run out leave less than that.
 const SCARCE_GAS_SHIFT: Line = Byte(4);
 
 /// The amount of gas that is considered enough for any call: 2^23. No transaction may use more than twice
@@ -203,10 +203,10 @@ const LISTING: &[Line] = &[
     Byte(96), PushLabel(Arguments, 64), FACTORY, CODECOPY,
     FACTORY, MLOAD, Byte(160), SHR, PushLabel(Invalid, 0), JUMPI,
     PushLabel(DataRead, 0), MESSAGE, MLOAD, PushLabel(ReadTail, 0), JUMP,
-    At(DataRead),                                                // position length
+    At(DataRead),                                                // Stack: position length
     MESSAGE_LENGTH, MSTORE, MESSAGE, MSTORE,
     PushLabel(InnerRead, 0), INNER, MLOAD, PushLabel(ReadTail, 0), JUMP,
-    At(InnerRead),                                               // position length
+    At(InnerRead),                                               // Stack: position length
     SIGNATURE_LENGTH, MSTORE, SIGNATURE, MSTORE,
     ACCOUNT, MLOAD, EXTCODESIZE, PushLabel(AskDeployed, 0), JUMPI,
 
@@ -215,8 +215,8 @@ const LISTING: &[Line] = &[
     MESSAGE_LENGTH, MLOAD, MESSAGE, MLOAD, CODESIZE, ASKED_SIGNATURE, ADD, CODECOPY,
     GAS, GAS_BEFORE, MSTORE,
     Byte(0), Byte(0), MESSAGE_LENGTH, MLOAD, CODESIZE, ASKED_SIGNATURE, ADD, Byte(0), FACTORY, MLOAD, GAS, CALL,
-    ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, ISZERO, AND,            // called and deployed
-    PushLabel(Invalid, 0), SWAP1, PushLabel(Ask, 0), JUMPI,      // Invalid
+    ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, ISZERO, AND,            // Stack: (called and deployed)
+    PushLabel(Invalid, 0), SWAP1, PushLabel(Ask, 0), JUMPI,      // Stack: Invalid
     SCARCE_GAS_SHIFT, GAS_BEFORE, MLOAD, SWAP1, SHR, GAS, LT,
     PLENTY_OF_GAS, GAS_BEFORE, MLOAD, LT, AND,
     ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, AND, PushLabel(Undecided, 0), JUMPI,
@@ -227,12 +227,12 @@ const LISTING: &[Line] = &[
 
     // The signature is not wrapped, so the signer is either a deployed contract or a plain key.
     At(Plain),
-    PushLabel(Invalid, 0),                                       // Invalid
+    PushLabel(Invalid, 0),                                       // Stack: Invalid
     ACCOUNT, MLOAD, EXTCODESIZE, ISZERO, PushLabel(Recover, 0), JUMPI,
 
     // Call the account's `isValidSignature`. Jump to Valid, to Undecided or, on rejection, to the return
     // address `back`.
-    At(Ask),                                                     // back
+    At(Ask),                                                     // Stack: back
     IS_VALID_SIGNATURE, ASKED_SELECTOR, MSTORE,
     HASH, MLOAD, ASKED_HASH, MSTORE,
     Byte(0x40), ASKED_OFFSET, MSTORE,
@@ -241,24 +241,24 @@ const LISTING: &[Line] = &[
     GAS, GAS_BEFORE, MSTORE,
     Byte(32), SCRATCH,
     Byte(31), NOT, SIGNATURE_LENGTH, MLOAD, Byte(31), ADD, AND, ASKED_HEAD_BYTES, ADD,
-    ASKED, ACCOUNT, MLOAD, GAS, STATICCALL,                      // back called
-    Byte(31), RETURNDATASIZE, GT, AND,                           // back answered
-    IS_VALID_SIGNATURE, Byte(224), SHL, SCRATCH, MLOAD, EQ, AND, // back accepted
-    PushLabel(Valid, 0), JUMPI,                                  // back
+    ASKED, ACCOUNT, MLOAD, GAS, STATICCALL,                      // Stack: back called
+    Byte(31), RETURNDATASIZE, GT, AND,                           // Stack: back answered
+    IS_VALID_SIGNATURE, Byte(224), SHL, SCRATCH, MLOAD, EQ, AND, // Stack: back accepted
+    PushLabel(Valid, 0), JUMPI,                                  // Stack: back
     SCARCE_GAS_SHIFT, GAS_BEFORE, MLOAD, SWAP1, SHR, GAS, LT,
     PLENTY_OF_GAS, GAS_BEFORE, MLOAD, LT, AND, PushLabel(Undecided, 0), JUMPI,
     JUMP,
 
     // Read the length word at `offset`, and check that the wrapper has that many bytes after it.
-    At(ReadTail),                                                // back offset
+    At(ReadTail),                                                // Stack: back offset
     Byte(32), SIGNATURE_LENGTH, MLOAD, SUB, DUP2, GT, PushLabel(Invalid, 0), JUMPI,
     Byte(32), DUP2, PushLabel(Arguments, 64), ADD, SCRATCH, CODECOPY, SCRATCH, MLOAD, // back offset length
     DUP2, Byte(32), SIGNATURE_LENGTH, MLOAD, SUB, SUB, DUP2, GT, PushLabel(Invalid, 0), JUMPI,
-    SWAP1, PushLabel(Arguments, 96), ADD,                        // back length position
-    SWAP2, JUMP,                                                 // position length
+    SWAP1, PushLabel(Arguments, 96), ADD,                        // Stack: back length position
+    SWAP2, JUMP,                                                 // Stack: position length
 
     // Check that the recovered address is the account.
-    At(Recover),                                                 // Invalid
+    At(Recover),                                                 // Stack: Invalid
     Byte(65), SIGNATURE_LENGTH, MLOAD, SUB, PushLabel(Invalid, 0), JUMPI,
     HASH, MLOAD, RECOVER_INPUT, MSTORE,
     Byte(1), Byte(1), CODESIZE, SUB, RECOVER_V_LAST_BYTE, CODECOPY,
@@ -270,7 +270,7 @@ const LISTING: &[Line] = &[
     At(Invalid), Byte(INVALID), PushLabel(Answer, 0), JUMP,
     At(Undecided), Byte(UNDECIDED), PushLabel(Answer, 0), JUMP,
     At(Valid), Byte(VALID),
-    At(Answer),                                                  // verdict
+    At(Answer),                                                  // Stack: verdict
     SCRATCH, MSTORE8, CHAINID, Byte(1), MSTORE, Byte(33), SCRATCH, RETURN,
     End,
 ];

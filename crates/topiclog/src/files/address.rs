@@ -44,13 +44,14 @@ impl fmt::Display for Digest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BaseUrl(String);
 
-/// The reason that a [`BaseUrl`] was rejected. Each message is worded to follow the name of a variable.
+/// The reason that a [`BaseUrl`] was rejected. Each message omits its subject ("must use https"), so that the
+/// name of the configuration variable can be prepended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BaseUrlError {
     /// The text is not a valid `http` or `https` URL.
     #[error(transparent)]
     Url(#[from] UrlError),
-    /// The URL uses plain `http`, and its host is not this machine.
+    /// The URL uses plain `http`, and its host is not `localhost` or a loopback address.
     #[error("must use https, unless its host is localhost or a loopback address")]
     NotHttps,
     /// Clients would normalise the path, or could not append a file's name to it.
@@ -59,9 +60,10 @@ pub enum BaseUrlError {
 }
 
 impl BaseUrl {
-    /// Derives the base URL from the absolute `url` of a client's request.
+    /// Derives the base URL for files from the absolute `url` of a client's request.
     ///
-    /// A proxy may have terminated TLS, so the result uses `https` for every host except this machine.
+    /// A proxy may have terminated TLS, so the result uses `https` unless the host is `localhost` or a
+    /// loopback address.
     #[must_use]
     pub fn of_request(url: &str) -> Option<Self> {
         let origin = Origin::of(url).ok()?;

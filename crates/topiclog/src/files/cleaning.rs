@@ -72,8 +72,8 @@ impl<P: ObjectPlatform> Storage<'_, P> {
             let Some(piece) = due.map_err(from_sql_error)? else {
                 break;
             };
-            // Make the piece's closed state durable before deleting it. Otherwise a crash could reopen it,
-            // and an upload could commit a deleted piece.
+            // Wait until the piece is durably marked as closed (unavailable to uploads) before deleting it.
+            // Otherwise a crash could undo the mark, and an upload could commit a deleted piece.
             self.platform.sync().await?;
             self.store.delete(piece.location, &piece.name).await?;
             catalog::remove(self.platform.sql(), &piece).map_err(from_sql_error)?;

@@ -169,8 +169,8 @@ impl<'a, S: Sql> FileIndex<'a, S> {
         rows.first().map(|row| row.unsigned(0)).transpose()
     }
 
-    /// Closes and returns one piece that is due for deletion. If the caller fails to delete the piece, it
-    /// becomes due again at `retry_ms`.
+    /// Returns one piece of file data that is due for deletion, and closes it so that no upload can commit
+    /// it. If the caller fails to delete the piece, it becomes due again at `retry_ms`.
     pub(super) fn take_due(&self, retry_ms: u64) -> Result<Option<Segment>, SqlError> {
         self.sql.transaction(|| {
             let due = catalog::take_due(self.sql, self.now_ms, retry_ms)?;

@@ -31,8 +31,8 @@ pub const FILE_BYTES_MAX: u32 = (25 << 20) + 16;
 /// The request header that authorises an upload's `PUT`. Its value is the ticket returned by `CreateUpload`.
 pub const TICKET_HEADER: &str = "conclave-upload";
 
-/// The response headers of every download. They stop browsers from running the file, because anyone can
-/// upload a script and pages on this origin hold keys.
+/// The response headers of every download. They stop browsers from executing the file, because anyone can
+/// upload a script, which could otherwise read the keys that web pages on this origin store.
 pub const DOWNLOAD_HEADERS: [(&str, &str); 4] = [
     ("content-type", "application/octet-stream"),
     ("x-content-type-options", "nosniff"),

@@ -144,8 +144,8 @@ impl<P: ObjectPlatform> Files<P> {
             .map_err(from_sql_error)?
             .ok_or_else(|| Status::permission_denied("the upload was never created or has expired"))?;
         let stored = index.length_of(digest).map_err(from_sql_error)?;
-        // The ticket's length must match the stored file's as well. Otherwise a caller could renew a large
-        // file for the price of one byte.
+        // The ticket's length must match the stored file's as well. Otherwise a caller could extend a large
+        // file's expiry while being charged for a one-byte upload.
         if [request.length, stored]
             .into_iter()
             .flatten()
@@ -284,8 +284,9 @@ fn filled_tenths(sql: &impl Sql, configuration: &Configuration) -> Result<u64, S
     Ok(of_pieces.max(10 * sql.size_bytes()? / configuration.budgets.shard_bytes()))
 }
 
-/// Builds the `archive` field of the object's status report. Each piece of advice is worded to follow the
-/// object's name.
+/// Builds the `archive` field of the object's status report: the stored bytes, and any advice for the
+/// operator. Each advice message omits its subject ("cannot delete old files"), so that the object's name can
+/// be prepended.
 pub(crate) fn describe(sql: &impl Sql, configuration: &Configuration) -> Result<serde_json::Value, SqlError> {
     let progress = Progress::load(sql)?;
     let mut advice = Vec::new();

@@ -35,8 +35,8 @@ pub const fn pause_ms_max(shard_count: u32) -> u32 {
 }
 
 impl<P: ObjectPlatform> Host<P> {
-    /// Takes a snapshot for the backup `id` and pauses the program. Replaces any earlier backup, which may
-    /// have been abandoned.
+    /// Takes a snapshot for the backup `id`, and pauses the object's program (the logic that serves its
+    /// calls). Replaces any earlier backup, which may have been abandoned.
     pub(super) fn pause(&self, id: &str, shards: u32) -> Result<(), Status> {
         let running = self.running()?;
         let sql = self.platform.sql();
@@ -56,8 +56,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Resumes the program after the pause for the backup `id`. Fails if a restart or the timeout ended the
-    /// pause early, which invalidates the snapshot.
+    /// Lets the object serve calls again after its pause for the backup `id`. Fails if a restart or the
+    /// timeout ended the pause early, which invalidates the snapshot.
     pub(super) fn resume(&self, id: &str) -> Result<(), Status> {
         let job = self.backup_of(id)?;
         if job.phase == Phase::Paused {

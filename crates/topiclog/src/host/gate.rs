@@ -90,7 +90,7 @@ impl<P: ObjectPlatform> Gate<P> {
         self.state.pause.take().is_some()
     }
 
-    /// Stops the program by cancelling all its pending work.
+    /// Stops the object's program (the logic that serves its calls) by cancelling all its pending work.
     pub(super) fn stop(&self) {
         self.state.running.take();
     }

@@ -10,8 +10,8 @@ use crate::{
     shard::Access,
 };
 
-/// The table that stores the current job. It is not part of any program's schema, because a restore replaces
-/// those tables and this one must survive it.
+/// The table that stores the object's current job: its latest backup, restore or reshard. It is separate from
+/// the schema of the object's own data, because a restore replaces those tables and this one must survive it.
 const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS maintenance (id INTEGER PRIMARY KEY CHECK (id = 1), job BLOB NOT NULL)";
 
@@ -25,12 +25,12 @@ pub(super) enum Phase {
     Paused,
     /// The backup snapshot is consistent with those of the other objects, and its pages can be read.
     Readable,
-    /// The program is stopped, and the object is receiving the pages of a backup.
+    /// The object has stopped serving, and is receiving the pages of a backup.
     Restoring,
-    /// All pages of the backup have arrived. The program stays stopped until the other objects have received
-    /// theirs.
+    /// All pages of the backup have arrived. The object does not resume serving until the other objects have
+    /// received theirs.
     Restored,
-    /// Every restored object has passed its check, and the named objects must be started before this one.
+    /// The restore has been verified on every object, and the named objects must be started before this one.
     /// Only the object that starts last enters this phase.
     Starting(Vec<String>),
     /// The object is taking part in a reshard.
@@ -45,8 +45,9 @@ pub(super) struct Job {
     /// For a backup or reshard, a fingerprint of what the snapshot's pages depend on, such as the schema. For
     /// a restore, the id of the backup being restored.
     pub(super) source: String,
-    /// The time at which the operator command's lease expires and the object takes over the job, in
-    /// milliseconds since the Unix epoch. Set by `Host::advance`.
+    /// The time at which the object stops waiting for the operator's command, and finishes or aborts the
+    /// backup, restore or reshard itself, in milliseconds since the Unix epoch. `Host::advance` renews this
+    /// lease.
     pub(super) expires_ms: u64,
     /// The number of pages restored so far.
     pub(super) pages: u64,
@@ -112,8 +113,8 @@ impl Job {
         }
     }
 
-    /// Returns whether the program must stay stopped, because the object is being restored or is a new object
-    /// in a reshard.
+    /// Returns whether the object must not serve calls, because it is being restored or is a new object in a
+    /// reshard.
     pub(super) fn is_stopped(&self) -> bool {
         self.is_restore() || self.reshard().is_some_and(|reshard| reshard.stage.is_stopped())
     }
@@ -123,12 +124,12 @@ impl Job {
         self.reshard().is_some_and(|reshard| reshard.stage.is_copied())
     }
 
-    /// Returns whether a reshard has restricted the program to serving reads.
+    /// Returns whether a reshard has restricted the object to serving reads.
     pub(super) fn is_frozen(&self) -> bool {
         self.reshard().is_some_and(|reshard| reshard.stage.is_frozen())
     }
 
-    /// Returns the level of access that a shard has to its data during this job.
+    /// Returns which operations a shard may perform during this job. Only a reshard restricts them.
     pub(super) fn access(&self) -> Access {
         if self.is_frozen() {
             Access::Frozen

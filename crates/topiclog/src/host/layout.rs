@@ -33,8 +33,9 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    /// Fetches the layout from shard 0. Operator commands cannot learn the shard count from *moved* errors as
-    /// other calls do, because they also run on stopped objects.
+    /// Fetches the deployment's layout (its shard count and any unfinished restore or reshard) from shard 0.
+    /// Other calls learn the count from *moved* (wrong shard count) errors, but operator commands cannot,
+    /// because they also run on stopped objects.
     pub(crate) async fn fetch(platform: &impl Platform) -> Result<Self, Status> {
         let answer = platform.call(ObjectName::Shard(0), LAYOUT_METHOD, Vec::new(), DEADLINE_MS);
         answer::decode_message(answer::decode(answer.await?).result?)

@@ -228,7 +228,8 @@ impl<P: ObjectPlatform> Host<P> {
     /// Handles the host's own methods (layout, inspect, backup, restore and reshard), and forwards all others
     /// to the program.
     async fn dispatch(&self, method: &str, request: Bytes) -> Result<Answered<Encoded>, Status> {
-        // Expected: if the write fails, this call can still be served, and the next call retries the write.
+        // Expected: storing the shortened job lease may fail. This call can still be served, and the next
+        // call retries the write.
         let _ = self.limit_lease();
         if method == layout::LAYOUT_METHOD {
             return Ok(Ok(Encoded::of(&self.layout()?)).into());
@@ -387,7 +388,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(Running { program, gate })
     }
 
-    /// Stops the program abruptly, as a crash would, and closes its streams.
+    /// Stops the object's program (the logic that serves its calls) abruptly, as a crash would, and closes
+    /// its streams.
     fn halt(&self) {
         if let Some(running) = self.running.take() {
             running.gate.stop();

@@ -108,8 +108,8 @@ fn read_rows(sql: &impl Sql, table: &Table, after: &[Value], room: &mut Room) ->
     select(&list("", &table.columns), count)
 }
 
-/// Writes a page to the database. Writing the first page drops all of the program's existing tables. Must be
-/// called in a transaction.
+/// Writes a backup page to the database. Writing the first page drops all existing tables, except those of
+/// SQLite, the runtime and the host. Must be called in a transaction.
 pub(super) fn write(sql: &impl Sql, page: &BackupPage) -> Result<(), SqlError> {
     if page.number == 0 {
         tables::drop_all(sql)?;

@@ -37,9 +37,9 @@ impl<P: ObjectPlatform> Host<P> {
         let plan = &plan;
         let sql = self.platform.sql();
         let stage = self.stage(plan)?;
-        // Renew the lease even if the step changes nothing, because shard 0 may finish sending its rows long
-        // before the other shards. While writes are paused, only progress renews it, so that a command that
-        // keeps failing cannot prolong the pause.
+        // Renew the operator command's lease on the reshard even if the step changes nothing, because shard 0
+        // may finish sending its rows long before the other shards. While writes are paused, only progress
+        // renews the lease, so that a command that keeps failing cannot prolong the pause.
         if stage.as_ref().is_some_and(|stage| !stage.is_frozen()) {
             self.renew_lease()?;
         }
@@ -134,7 +134,8 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Restarts the program in read-only mode, which interrupts in-flight publishes just as a crash would.
+    /// Restarts the shard in read-only mode for the last stage of a reshard's copy, which interrupts
+    /// in-flight publishes just as a crash would.
     fn freeze(&self, plan: &Plan, progress: CatchUp) -> Result<(), Status> {
         self.enter(plan, Stage::Frozen(progress), &|| Ok(()))?;
         self.halt();
@@ -186,8 +187,9 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Enters the pruning stage without deleting anything yet, because shard 0 takes this step as part of the
-    /// switch, with no break afterwards to serve clients.
+    /// Enters the reshard's pruning stage, in which a parent shard deletes the rows that it has handed to its
+    /// children. Deletes nothing yet, because shard 0 runs this step during the switch to the new shard
+    /// count, and no break follows in which it could serve clients.
     fn begin_pruning(&self, plan: &Plan) -> Result<(), Status> {
         let cursor = prune::Cursor::default();
         self.enter(plan, Stage::Pruning { cursor, deleted: 0 }, &|| Ok(()))
@@ -196,7 +198,8 @@ impl<P: ObjectPlatform> Host<P> {
     fn prune(&self, plan: &Plan, cursor: prune::Cursor, deleted: u64) -> Result<(), Status> {
         let running = self.running()?;
         let sql = self.platform.sql();
-        // A crash between the two transactions only repeats a scan, which then finds nothing to delete.
+        // The deletion and the new stage are committed separately. A crash in between only repeats the scan,
+        // which then finds nothing to delete.
         let (next, count) =
             prune::step(sql, cursor, &Routing::initial(plan.to), self.index()).map_err(from_sql_error)?;
         let deleted = deleted + count;
@@ -245,8 +248,8 @@ impl<P: ObjectPlatform> Host<P> {
                 .is_some_and(|reshard| reshard.stage == Stage::Switched)
     }
 
-    /// Stops the program so that the next event reopens it, and sets an immediate alarm to resume any
-    /// suspended background work.
+    /// Stops the object's program (the logic that serves its calls) so that the next event reopens it, and
+    /// sets an immediate alarm to resume any suspended background work.
     fn restart(&self) {
         self.halt();
         self.platform.set_alarm(self.now_ms());

@@ -42,7 +42,8 @@ impl<P: ObjectPlatform> Host<P> {
         let previous = self.job()?;
         let sql = self.platform.sql();
         previous.check_no_reshard()?;
-        // Expected: an empty or damaged object has neither value, but must still be restorable.
+        // Expected: reading the highest sequence id or the shard count may fail in an empty or damaged
+        // object. Use 0, because the object must still be restorable.
         let own = HighWater {
             sequence_id: allocator::stored_mark(sql).unwrap_or(0),
             shard_count: self.shard_count().unwrap_or(0),
@@ -141,11 +142,12 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Checks that all pages of the backup have arrived and that the program opens. Opening also migrates the
-    /// tables of an older backup.
+    /// Checks that all pages of the backup have arrived and that the restored database can be opened for
+    /// serving. Opening also migrates the tables of an older backup.
     ///
     /// A surplus object (one that the backup's shard count does not need) receives no pages and is emptied
-    /// here. With no deployment record, it responds with *moved* until a reshard needs it.
+    /// here. With no deployment record, it rejects calls with a *moved* (wrong shard count) error until a
+    /// reshard needs it.
     pub(super) fn check_restored(&self, id: &str) -> Result<(), Status> {
         let job = self.restore_of(id)?;
         match job.phase {

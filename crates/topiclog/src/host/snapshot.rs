@@ -49,9 +49,9 @@ pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit
         false => String::new(),
     };
     let old_rows = format!("FROM {shadow} WHERE _existed = 1 {after}");
-    // Bound the scan for unchanged rows at the key where the old rows alone would fill `limit`, or else at
-    // the snapshot's last key. Without a bound, it would read every row that has been changed or appended
-    // since the snapshot.
+    // End the scan for unchanged rows at the key where the shadow table's saved rows alone would fill
+    // `limit`, or else at the snapshot's last key. Without a bound, the scan would read every row that has
+    // been changed or appended since the snapshot.
     let end = format!(
         "SELECT * FROM (SELECT {key} {old_rows} ORDER BY {key} LIMIT 1 OFFSET {limit}) \
          UNION ALL SELECT {key} FROM {shadow} WHERE _existed = 3 ORDER BY {key} LIMIT 1"

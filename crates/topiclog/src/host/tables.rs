@@ -4,8 +4,9 @@
 use conclave_sql::{Sql, SqlError};
 use sha2::{Digest as _, Sha256};
 
-/// An SQL condition on `sqlite_master` that matches the program's own schema entries. The excluded names
-/// belong to SQLite, the runtime and the host.
+/// An SQL condition on `sqlite_master` that matches the schema entries of the object's program (such as a
+/// shard or the Registry). The excluded names belong to SQLite, the runtime and the host's backup, restore
+/// and reshard code.
 const OF_PROGRAM: &str = "name NOT GLOB 'sqlite_*' AND name NOT GLOB '_*' AND name NOT GLOB 'maintenance*'";
 
 /// The tables that track callers' usage. Their rows reveal IP addresses and who writes where, so a backup
@@ -65,7 +66,7 @@ impl Table {
     }
 }
 
-/// Returns the names of the program's tables, sorted.
+/// Returns the sorted names of the object's tables, except those of SQLite, the runtime and the host.
 fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
     texts(
         sql,
@@ -73,7 +74,8 @@ fn names(sql: &impl Sql) -> Result<Vec<String>, SqlError> {
     )
 }
 
-/// Drops all of the program's tables. Must be called in a transaction.
+/// Drops all of the object's tables, except those of SQLite, the runtime and the host. Must be called in a
+/// transaction.
 pub(super) fn drop_all(sql: &impl Sql) -> Result<(), SqlError> {
     let drop = |name: &String| sql.execute(&format!("DROP TABLE {}", quote(name)), &[]);
     names(sql)?.iter().try_for_each(drop)

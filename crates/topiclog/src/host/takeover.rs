@@ -99,8 +99,8 @@ impl<P: ObjectPlatform> Host<P> {
         }
     }
 
-    /// Shortens a lease that has become too long because the clock jumped backwards. Runs on every call and
-    /// every alarm.
+    /// Shortens the operator command's lease on the current backup, restore or reshard if a backward clock
+    /// jump has made it too long. Runs on every call and every alarm.
     pub(super) fn limit_lease(&self) -> Result<(), Status> {
         let is_too_long = self.job.borrow().as_ref().is_some_and(|job| {
             Takeover::of(self.name, job)

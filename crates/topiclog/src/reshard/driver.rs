@@ -17,8 +17,9 @@ const FIRST: ObjectName = ObjectName::Shard(0);
 /// The maximum number of times that one call to [`Driver::advance`] repeats a step. Each repetition calls
 /// every parent shard, and Cloudflare allows 1,000 calls per request.
 const CALL_STEPS: usize = 8;
-/// The length of the break after each copy step, as a multiple of the step's duration. With this value, two
-/// out of three publishes find the parent shard idle.
+/// The length of the break after each copy step of a reshard, as a multiple of the step's duration. With this
+/// value the parent shard is idle two thirds of the time, so two out of three publishes do not have to wait
+/// for a step.
 const COPY_REST_FACTOR: u64 = 2;
 /// The length of the break after each pruning step, as a multiple of the step's duration. It is shorter than
 /// for copying because a pruning shard has handed off at least half of its topics, so fewer publishes wait
@@ -116,7 +117,7 @@ impl<'a, P: Platform> Driver<'a, P> {
                     bytes: copied_bytes(&stages),
                 },
                 // Return here, so that the operator learns that the snapshots have been copied before the
-                // irreversible step starts.
+                // irreversible switch to the new shard count starts.
                 Some(backlogs) if matches!(first, Stage::Sending { .. }) => {
                     return Ok(Progress::CatchingUp {
                         changes: changes_in(&backlogs),
@@ -157,7 +158,8 @@ impl<'a, P: Platform> Driver<'a, P> {
     /// can appear, so the change logs are certain to run out.
     async fn pause(&self) -> Result<Progress, Status> {
         let started_ns = self.platform.now_ns();
-        // Freeze shard 0 first, because it is the object that ends the pause if this driver dies.
+        // Stop writes on shard 0 first, because it is the object that ends the pause on publishes if this
+        // driver dies.
         self.step(&[FIRST], Step::Freeze).await?;
         self.step(&shards(1, self.plan.from), Step::Freeze).await?;
         self.step(&self.parents(), Step::Drain).await?;

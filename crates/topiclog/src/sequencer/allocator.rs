@@ -39,11 +39,11 @@ pub const SEQUENCE_ID_MAX: u64 = INTEGER_MAX as u64;
 /// The maximum number of sequence ids that one allocation call can request.
 pub const ALLOCATION_COUNT_MAX: u32 = 1 << 24;
 
-/// The allocator's view of one shard in this epoch.
+/// What the allocator has learned about one shard since the allocator last restarted.
 #[derive(Debug, Default)]
 struct ShardState {
     incarnation: u64,
-    /// The revision of the shard's latest report in this incarnation.
+    /// The revision number of the latest report that the shard has sent since it last restarted.
     revision: u64,
     /// The serial number of the shard's latest known allocation call.
     call: u64,
@@ -52,7 +52,7 @@ struct ShardState {
     granted: Option<Grant>,
     /// Ids granted to earlier calls that the shard may still store.
     open: Vec<IdRange>,
-    /// Whether the shard has sent a report with the current epoch.
+    /// Whether the shard has sent a report that carries the allocator's current epoch (restart counter).
     has_reported: bool,
 }
 
@@ -85,7 +85,8 @@ pub(crate) struct Allocator {
 }
 
 impl Allocator {
-    /// Opens the allocator in a new epoch, with ids above any that an earlier epoch may have allocated.
+    /// Opens the allocator and increments its epoch (restart counter). New ids start above any that may have
+    /// been allocated before the restart.
     pub(crate) fn open(sql: &impl Sql, shard_count: u32) -> Result<Self, SqlError> {
         let rows = sql.query("SELECT epoch, mark FROM sequencer", &[])?;
         let (epoch, mark) = match rows.first() {
@@ -159,8 +160,8 @@ impl Allocator {
         })
     }
 
-    /// Records a polled shard's report. Ignores an outdated report, which could list ids that have since
-    /// closed.
+    /// Records a polled shard's report of its open ids (those that it may still store). Ignores an outdated
+    /// report, which could list ids that are no longer open.
     pub(crate) fn take_report(&mut self, report: &ShardReport) -> Result<(), Status> {
         self.check_epoch(report)?;
         let epoch = self.epoch;
@@ -173,7 +174,7 @@ impl Allocator {
             state.granted = None;
             state.call = report.call;
         } else if !same_call {
-            // The shard's latest call has not arrived yet.
+            // The report mentions an allocation call that has not reached the allocator yet.
             state.granted = None;
             state.call = report.call.saturating_sub(1);
         }
@@ -184,8 +185,9 @@ impl Allocator {
         Ok(())
     }
 
-    /// Returns the shards to poll before computing the closed boundary: those that have open ids or have not
-    /// reported in this epoch.
+    /// Returns the shards to poll before computing the closed boundary (the id at or below which no new
+    /// envelope can appear): those that may still store allocated ids, or have not reported since the
+    /// allocator restarted.
     pub(crate) fn unsettled_shards(&self) -> BTreeSet<u32> {
         (0u32..)
             .zip(&self.shards)
@@ -214,9 +216,9 @@ impl Allocator {
         Some(self.boundary)
     }
 
-    /// Fails if the report shows that a newer allocator exists, in which case this allocator's view is
-    /// incomplete. A restarted shard forgets the epoch, so the report is also checked for open ids that this
-    /// allocator has not reached yet.
+    /// Fails if a shard's report shows that a newer allocator has replaced this one, whose view is then
+    /// incomplete. A higher epoch (restart counter) reveals this, but a restarted shard forgets the epoch, so
+    /// the report is also checked for ids higher than any that this allocator has issued.
     fn check_epoch(&self, report: &ShardReport) -> Result<(), Status> {
         let is_later = |range: &IdRange| range.last >= self.next;
         match report.epoch > self.epoch || report.open.iter().any(is_later) {

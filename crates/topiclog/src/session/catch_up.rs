@@ -144,8 +144,8 @@ impl Session {
         let is_due = registration.is_live && is_next;
         let is_paid = match is_due {
             true => self.charges.pay_delivery(bytes),
-            // While the stream lags for lack of memory, charge the live limit instead of the one for skipped
-            // envelopes, because exhausting the latter ends streams.
+            // While the stream lags for lack of memory, charge the rate limit for live delivery instead of
+            // the one for skipped envelopes, because exhausting the latter ends streams.
             false => self.memory.lag.is_lagging() && self.charges.try_pay(Flow::Live, bytes),
         };
         if is_due && is_paid && self.admit(bytes, now_ns) {

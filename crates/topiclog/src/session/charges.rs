@@ -17,8 +17,9 @@ use crate::{callers::Meter, platform::Platform};
 /// The period covered by one payment of rent (the recurring charge for an open stream), in milliseconds.
 const RENT_PERIOD_MS: u32 = 60_000;
 const TOPICS_PER_RENT_UNIT: usize = 1_000;
-/// The longest wait that overdrawing the rate limit for skipped envelopes may build up, in milliseconds. The
-/// overdraft is capped because a stranger may have sent the envelopes, and one publish reaches every stream.
+/// The maximum debt that a caller can run up on the rate limit for skipped envelopes, expressed as the
+/// milliseconds needed to repay it. The debt is capped because someone else may have sent the envelopes, and
+/// one publish is charged once for every stream that it reaches.
 const SKIPPED_OVERDRAFT_MS_MAX: u64 = 4_000;
 
 /// The rate-limit accounting of one stream. The default value charges nothing.
@@ -58,7 +59,8 @@ impl Charges {
     pub(super) fn update(&mut self, new: &[TopicPosition], topic_count: usize) -> Result<(), Status> {
         self.check_new(new)?;
         self.pay_rent(topic_count)?;
-        // A retry costs two requests, because the client must reopen the stream and then resend the update.
+        // If this is rate limited, report a delay long enough for two requests, because the client must
+        // reopen the stream and then resend the update.
         self.meter
             .spend_part(Category::Request, usize::from(!new.is_empty()), 2)
     }
@@ -95,8 +97,9 @@ impl Charges {
         paid.is_ok()
     }
 
-    /// Pays for `bytes` of new envelopes that a shard pushed but the stream skipped. An error ends the
-    /// stream, because [muting](super::muting) only stops one topic of one stream at a time.
+    /// Charges the caller's rate limit for `bytes` of new envelopes that a shard pushed but the stream
+    /// skipped. An error ends the stream, because [muting](super::muting) would stop the pushes for only one
+    /// topic of one stream at a time.
     pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
         let category = Category::Transfer(Flow::Skipped);
         let kib = bytes.div_ceil(1_024);
@@ -108,8 +111,8 @@ impl Charges {
     }
 
     /// Checks that the caller may subscribe to the `new` topics. New topics are rejected while the rate limit
-    /// for skipped envelopes is exhausted, because the caller could otherwise replace every stream that the
-    /// limit ends.
+    /// for skipped envelopes is exhausted, because the caller could otherwise reopen every stream that was
+    /// ended for exceeding that limit.
     fn check_new(&self, new: &[TopicPosition]) -> Result<(), Status> {
         self.meter
             .check_may_read(new.iter().map(|position| &position.topic))?;

@@ -167,8 +167,8 @@ impl<P: Platform> Driver<P> {
         let now_ns = shared.platform.now_ns();
         if let Some(frame) = shared.session.pop_frame(now_ns) {
             shared.flush();
-            // Wake the task so that it can start the timeout for a Ping that was just sent, exit after the
-            // last frame, or time the pause before a read that taking this frame has unblocked.
+            // Wake the background task if taking this frame has given it work: starting the timeout for a
+            // Ping, exiting after the last frame, or timing the pause before the next history read.
             let is_last = shared.session.is_finished() || shared.is_over;
             let needs_pause =
                 shared.session.outbox.needs_pause() || shared.session.charges.read_delay_ms.is_some();

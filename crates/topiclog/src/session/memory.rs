@@ -10,12 +10,13 @@ use conclave_limits::{Evictable, Eviction, Lease};
 use super::{lag::Lag, machine::Session};
 use crate::status;
 
-/// The granularity of memory accounting. Rounding to whole blocks means that most frames leave the lease
-/// unchanged.
+/// The granularity of memory accounting, in bytes. Usage is rounded to whole blocks, so that most frames do
+/// not require resizing the session's memory lease.
 const BLOCK_BYTES: usize = 4_096;
 /// The memory used by a session with no topics.
 const SESSION_BYTES: usize = 2_560;
-/// The free memory quota, in pages, that a caller needs for its session to read history ahead of the client.
+/// How many pages of history must fit in a caller's free memory quota for its session to prefetch history
+/// while the client still has unread output.
 const READ_AHEAD_PAGES: usize = 6;
 
 /// Maximum bytes written to a response body at a time. Writes are kept small because bytes that the runtime
@@ -241,9 +242,9 @@ impl Session {
         Ok(())
     }
 
-    /// Tries to grow the memory lease for `bytes` more output, and returns whether it succeeded. The caller
-    /// must be left with at least as much free quota as the whole queue occupies, so that its longest queues
-    /// stop growing first.
+    /// Tries to grow the memory lease for `bytes` more output, and returns whether it succeeded. Succeeds
+    /// only if the caller's remaining quota would be at least the size of this stream's output queue, so that
+    /// the caller's longest queues stop growing first.
     fn grow(&mut self, bytes: usize) -> bool {
         let units = self.memory_bytes(bytes);
         let spare = self.output.bytes() + bytes;
@@ -256,8 +257,8 @@ impl Session {
     }
 
     /// Resizes the memory lease to `units` with `spare` quota left over, and returns whether it succeeded. If
-    /// necessary, evicts readers that stalled before this session's client did, and readers of a caller that
-    /// holds more memory.
+    /// necessary, evicts other responses: those whose clients stopped reading before this session's client
+    /// did, and those of a caller that holds more memory.
     fn resize_evicting(&mut self, units: u64, spare: u64, now_ns: u64) -> bool {
         let read_ns = self.memory.unread_since_ns.unwrap_or(now_ns);
         // A stream that has a backlog itself may only evict queues. Dropping another stream's half-sent frame

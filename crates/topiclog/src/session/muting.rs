@@ -16,8 +16,9 @@ pub(super) struct Skipped {
 }
 
 impl Skipped {
-    /// Counts a skipped envelope of size `bytes`, and returns whether to mute its topic. Returns `true` only
-    /// once per half a queue of skipped bytes, so that ordinary catch-up causes no extra requests.
+    /// Counts a skipped envelope of size `bytes`, and returns whether to mute its topic (ask the shard to
+    /// stop pushing it). Returns `true` only each time the skipped bytes add up to half of `queue_bytes_max`,
+    /// so that ordinary catch-up causes no extra requests.
     fn should_mute(&mut self, bytes: usize, queue_bytes_max: usize) -> bool {
         self.bytes += bytes;
         let is_due = self.bytes >= queue_bytes_max / 2;

@@ -214,8 +214,8 @@ impl<P: ObjectPlatform> Shard<P> {
         self.ids.release();
         let outcomes = match result {
             Ok(committed) => {
-                // Include the topics of duplicates, because the first attempt may have been stored but never
-                // pushed.
+                // Include the topics of duplicate envelopes when asking streams to register again, because
+                // the original publish may have been stored but never pushed to them.
                 let contents = batch.iter().filter_map(Item::content);
                 let mut topics = contents
                     .flat_map(|content| &content.envelopes)

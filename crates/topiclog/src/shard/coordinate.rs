@@ -231,7 +231,8 @@ impl<P: ObjectPlatform> Shard<P> {
         parts: Parts,
         expected_router_instance: Option<String>,
     ) -> Result<StoreResponse, Status> {
-        // This transaction keeps the local topics locked across both attempts.
+        // The `home` transaction keeps this shard's own topics locked across both attempts at the prepare
+        // phase.
         let home = self.begin()?;
         let result = self.run_locked(home, &parts, expected_router_instance).await;
         self.coordinator.undecided.borrow_mut().remove(&home);

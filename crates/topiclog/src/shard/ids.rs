@@ -248,8 +248,9 @@ impl<P: ObjectPlatform> Ids<P> {
         }
         state.epoch = state.epoch.max(response.epoch);
         if let Some(later) = response.later_incarnation {
-            // The Sequencer has seen a later incarnation, so skip past it in case storage was restored to an
-            // earlier state. If instead a newer instance has replaced this one, storage rejects the write.
+            // The Sequencer has seen a higher incarnation (restart count) of this shard, so continue above it
+            // in case this shard's storage was restored to an earlier state. If instead a newer instance has
+            // replaced this one, storage rejects the write.
             state.incarnation = later + 1;
             state.call = 0;
             self.persist(state.incarnation).map_err(status::from_sql_error)?;

@@ -151,9 +151,9 @@ impl<P: ObjectPlatform> Shard<P> {
             found.push(Found { stored });
         }
         if self.commit.locks.borrow().has_holder(transaction) {
-            // This is a repeated prepare. A duplicate envelope's topic is not locked, so the original may
-            // have been deleted since the first prepare. A decision that counted it as new could never be
-            // applied.
+            // This transaction is being prepared a second time, so check that the same number of envelopes is
+            // new. A duplicate's topic is not locked, so its stored original may have been deleted since the
+            // first prepare, and a commit decision that counted it as new could never be applied.
             let (kept, _) = prepared::read(sql, transaction).map_err(from_sql_error)?;
             return match kept.len() == fresh.len() {
                 true => Ok(self.prepared_answer(found, true)),

@@ -142,8 +142,8 @@ struct Entry {
 }
 
 impl Entry {
-    /// Returns the entry's share of the queue's capacity, in bytes. A small entry counts as at least one
-    /// slot's equal share of `QUEUE_BYTES_MAX`.
+    /// Returns the entry's share of the queue's capacity, in bytes: its size, but at least
+    /// `QUEUE_BYTES_MAX / QUEUE_PUBLISHES_MAX`.
     fn weight(&self) -> usize {
         self.bytes.max(QUEUE_BYTES_MAX / QUEUE_PUBLISHES_MAX)
     }
@@ -335,8 +335,8 @@ impl Queue {
     }
 
     fn is_free(&self, entry: &Entry, locks: &LockTable) -> bool {
-        // A repeated prepare writes nothing. It must not wait for its own locks, because its coordinator may
-        // wait for it.
+        // A repeated prepare writes nothing, so let it through. Waiting for the locks that its own
+        // transaction holds could deadlock, because the coordinator may be waiting for this prepare.
         let is_repeated = matches!(&entry.item, Item::Prepare(one) if locks.has_holder(one.transaction));
         let is_taken = |key: &Key| locks.is_locked(key) || self.wanted.contains(key);
         is_repeated || !entry.keys.iter().any(is_taken)

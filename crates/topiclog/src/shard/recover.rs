@@ -106,8 +106,10 @@ impl<P: ObjectPlatform> Shard<P> {
         if self.flush_finished().is_err() || !self.is_finished() {
             self.arm();
         }
-        // Only a cross-shard publish stores envelopes with no caller waiting, so streams need to re-register
-        // only if there may be several shards. Any other crash has already closed the streams.
+        // Ask the streams to register again, in case the shard stored envelopes but crashed before pushing
+        // them. This is needed only if there may be several shards, because only a cross-shard publish stores
+        // envelopes while no caller is waiting. A crash during any other publish has already closed the
+        // streams.
         if self
             .deployment_record
             .known()

@@ -90,8 +90,8 @@ pub(super) struct Retention {
     /// The stored start time of the next pass, in milliseconds since the Unix epoch.
     due_ms: Cell<Option<u64>>,
     pass: Cell<Pass>,
-    /// The running pass's search for each topic's highest epoch, which determines the expired envelopes to
-    /// keep.
+    /// The running retention pass's search for the highest `Epoch` on each topic. Envelopes with that epoch
+    /// are kept even if they have expired.
     sparing: RefCell<Sparing>,
 }
 
@@ -195,8 +195,9 @@ impl<S: Sql> Step<'_, S> {
         Ok(window)
     }
 
-    /// Deletes the candidates that no retention rule protects. If `sparing` exhausts its scan budget, stops
-    /// early and returns the sequence id of the first candidate left for the next step.
+    /// Deletes the candidates that no retention rule protects. If `sparing`, which scans a topic to decide
+    /// what to keep, reaches its row limit for this step, stops early and returns the sequence id of the
+    /// first candidate left for the next step.
     fn delete_due(&self, candidates: &[Candidate], sparing: &mut Sparing) -> Result<Option<u64>, SqlError> {
         sparing.refill_budget();
         for candidate in candidates {
@@ -264,22 +265,25 @@ impl Retention {
         Ok(())
     }
 
-    /// Records the expiries of new envelopes. Returns whether the next pass moved earlier.
+    /// Brings the next retention pass forward if the new envelopes in `fresh` are due for deletion before it.
+    /// Returns whether it did.
     fn note(&self, sql: &impl Sql, fresh: &[Fresh]) -> Result<bool, SqlError> {
         let expiries = fresh.iter().map(|stored| stored.receipt.expiry_ns);
         let Some(earliest) = expiries.filter(|expiry| *expiry > 0).min() else {
             return Ok(false);
         };
         let due = due_after(earliest);
-        // This also covers a running pass, whose due time is in the past and which will reach the new rows.
+        // No change is needed if a pass is already due by then. That includes a running pass, whose due time
+        // is in the past and which will reach the new rows.
         if self.due_ms.get().is_some_and(|known| known <= due) {
             return Ok(false);
         }
         self.set_due(sql, Some(due)).map(|()| true)
     }
 
-    /// Runs one step of a pass. Returns when the next step is due, in milliseconds since the Unix epoch.
-    /// Commits and spared envelopes are kept until `idle_ns` after the last publish to their group.
+    /// Runs one step of a retention pass, which deletes expired envelopes. Returns when the next step is due,
+    /// in milliseconds since the Unix epoch. A group's commits and a conversation's latest post are kept
+    /// until `idle_ns` after the last publish to their group.
     fn sweep(&self, sql: &impl Sql, now_ns: u64, idle_ns: Option<u64>) -> Result<Option<u64>, SqlError> {
         let step = Step {
             sql,

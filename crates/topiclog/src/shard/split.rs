@@ -63,7 +63,7 @@ pub(crate) fn copied_tables() -> Vec<String> {
 }
 
 /// Splits a backup page of the shard `parent` into one page per child shard. Each keeps the original's page
-/// number and its table and trigger statements.
+/// number and its `CREATE TABLE` and `CREATE TRIGGER` statements.
 pub(crate) fn split(
     sql: &impl Sql,
     page: &BackupPage,

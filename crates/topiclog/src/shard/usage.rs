@@ -65,8 +65,8 @@ const FULL_DELAY_MS: u64 = 60 * 1_000;
 /// In-memory usage state that saves database reads. Losing it does not reset any budget.
 #[derive(Debug, Default)]
 pub(super) struct Usage {
-    /// The time at which the last block on any caller ends, or `None` until it has been loaded from the
-    /// table.
+    /// The latest time until which any caller is blocked for exhausting a storage budget, or `None` until it
+    /// has been loaded from the table.
     last_block_ms: Cell<Option<u64>>,
     size_bytes: Cell<Option<u64>>,
     unmeasured_bytes: Cell<u64>,

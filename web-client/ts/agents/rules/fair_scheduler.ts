@@ -223,8 +223,9 @@ export class FairScheduler<T extends Job> {
   }
 
   /**
-   * Postpones a message like `hold`, but lets the backoff grow to a day, because the device being waited for may never
-   * return. Use it only if `release` will be called when the obstacle is removed.
+   * Postpones a message like `hold`, but lets the backoff grow to a day, because the message is waiting for a device
+   * that may never be accepted or come back online. Use it only if `release` will be called when the message can
+   * proceed.
    */
   holdForDevice(job: T, now: number): void {
     this.#delay(job, "held", now, DAY_MS);

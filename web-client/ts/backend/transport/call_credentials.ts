@@ -45,7 +45,7 @@ export class CallCredentials {
       return this.#failures === 1 ? "retry" : new CallFailure(reviewed);
     }
     if (this.#credential.isRenewable && this.#refusedToken === undefined) {
-      // Mark the single token renewal as used, even if no token was sent.
+      // A call may renew its token only once. Record that it has, using an empty string if no token was sent.
       this.#refusedToken = token ?? "";
       return "retry";
     }

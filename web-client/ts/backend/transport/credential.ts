@@ -100,7 +100,7 @@ export class CredentialSource {
       }
       if (token !== refused || !this.isRenewable) return token;
       forget();
-      // The renewal returned the same token, so use it.
+      // The credential function returned the rejected token again, so use it rather than keep asking for another.
       if (isRenewed) return token;
       isRenewed = true;
     }

@@ -56,8 +56,9 @@ export class HttpSender {
       send(this.#url + path, { method: "POST", headers, body: bytes, credentials, redirect, signal });
     const isFramed = Date.now() >= this.#framesFrom && body.length <= FRAMED_BYTES_MAX;
     if (isFramed) {
-      // A proxy may reject a head frame with 415 or 401. If that response lacks CORS headers, it looks like a lost
-      // connection.
+      // A proxy may reject a request that has its headers in the body (a head frame) with HTTP 415 or 401. If that
+      // response lacks CORS headers, `fetch` throws as if the connection were lost, so fall back to real headers unless
+      // the last such request worked.
       const response = await post({ "content-type": WITH_HEAD_FRAME }, withHead(fields, body)).catch(
         (thrown: unknown) => {
           if (this.#hasWorked) throw thrown;

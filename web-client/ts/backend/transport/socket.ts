@@ -38,8 +38,8 @@ const CALLS_SUBPROTOCOL = "conclave.calls";
 const EARLY_BYTES_MAX = 16 * 1024;
 
 /**
- * The statuses that concern the caller or the deployment, and so show that the WebSocket itself works. Any other status
- * in the first frame may be the fault of an intermediary.
+ * The gRPC status codes that prove that a WebSocket works when they arrive in its first frame, because they describe a
+ * problem with the caller or the deployment. Any other code in the first frame may be the fault of a proxy.
  */
 const UNDERSTOOD: readonly Code[] = ["unauthenticated", "permission-denied", "resource-exhausted", "unavailable"];
 
@@ -105,8 +105,8 @@ type Phase =
 
 /**
  * Opens a stream over a WebSocket at `url`. Calls `onVerdict` with `true` if the first frame shows that the socket
- * works, and with `false` on any other outcome. Such a failure is never treated as a response from the deployment.
- * `early` is a socket from {@link connectEarly} to use instead of a new one.
+ * works. On any other outcome, calls it with `false` and ends the stream with a client-side status, never one
+ * attributed to the deployment. `early` is a socket from {@link connectEarly} to use instead of a new one.
  */
 export function carryBySocket(
   url: string,
@@ -217,8 +217,8 @@ function singleFrame(bytes: Uint8Array): ResponseItem {
 }
 
 /**
- * Checks a socket's first frame, unless it was the server's greeting (a head frame). Returns the status to fail with,
- * or `undefined` if the socket works.
+ * Checks the first frame received on a WebSocket. Returns the status to fail the stream with, or `undefined` if the
+ * frame shows that the socket works. Not called if that frame is the server's greeting (a frame of headers).
  */
 function problemAtStart(arrival: ResponseItem, expectsGreeting: boolean): End | undefined {
   if ("message" in arrival)

@@ -17,8 +17,8 @@ type State =
    */
   | { readonly kind: "on-trial" }
   /**
-   * WebSockets stopped being suspect while a trial socket was still pending. Streams try WebSockets again, but no
-   * second trial starts until the pending one ends.
+   * The suspicion that WebSockets are blocked was dropped while a trial socket was still testing it. Streams try
+   * WebSockets again, but no second trial starts until the pending one ends.
    */
   | { readonly kind: "cleared" };
 
@@ -57,8 +57,8 @@ export class SocketHealth {
   }
 
   /**
-   * Records that an HTTP stream has delivered a message. If WebSockets are suspect, returns the path at which to open a
-   * trial socket.
+   * Records that an HTTP stream has delivered a message. If a WebSocket has just failed, returns the path at which to
+   * open a trial socket, which tests whether WebSockets are blocked.
    */
   bodyWorked(): string | undefined {
     const state = this.#state;

@@ -163,7 +163,7 @@ function base64Decoded(text: string): Uint8Array {
   try {
     return Uint8Array.from(atob(text.trim()), (character) => character.charCodeAt(0));
   } catch {
-    // Expected: the InvalidCharacterError of `atob`.
+    // Expected: `atob` throws an InvalidCharacterError for invalid base64, which is treated as empty.
     return new Uint8Array();
   }
 }

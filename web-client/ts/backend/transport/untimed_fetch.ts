@@ -25,7 +25,8 @@ function untimedDispatcher(): Dispatcher | undefined {
   if (first === undefined) return undefined;
   return {
     dispatch(request, handler) {
-      // Each dispatcher version expects a different handler interface.
+      // Node may have two versions of the global dispatcher, which expect different handler interfaces, so pick the one
+      // that matches this handler.
       const own = "onConnect" in handler ? first : (second ?? first);
       return own.dispatch({ ...request, headersTimeout: 0, bodyTimeout: 0 }, handler);
     },

@@ -82,7 +82,8 @@ function checkedValue({ message, scalar }: DescField, value: unknown, copiesByte
       return value;
     case ScalarType.BYTES:
       if (!isBytes(value)) throw new TypeError("expected a Uint8Array");
-      // Always copy an empty array, because the library omits it from the encoding only if it belongs to this realm.
+      // Always copy an empty byte array, because the protobuf library omits an empty field from the encoding only if
+      // the array was created in this JavaScript realm.
       return copiesBytes || value.length === 0 ? new Uint8Array(value) : value;
     default:
       // The library checks the range.

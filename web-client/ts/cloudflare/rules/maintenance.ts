@@ -28,7 +28,10 @@ export interface Slice {
 
 /** The persisted state of an object's maintenance jobs. Times are in milliseconds since the epoch. */
 export interface MaintenanceState {
-  /** The push subscription generation in which the last sweep started. */
+  /**
+   * The value of the push subscription generation when the last sweep for lost webhooks started. The generation changes
+   * whenever all push subscriptions must be recreated.
+   */
   readonly round?: number;
   readonly sweptAt: number;
   readonly scrubbedAt: number;

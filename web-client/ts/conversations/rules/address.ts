@@ -21,7 +21,10 @@ export const membersOf = (address: Address, own: AgentAddress): AgentAddress[] =
 
 export const groupOf = (agents: readonly AgentAddress[]): GroupAddress => `group:${agents.flatMap(namesIn).join()}`;
 
-/** Returns a conversation's canonical and shared addresses, given any spelling of its address. */
+/**
+ * Returns the two forms of a conversation's address, given any spelling of it: the canonical form that this endpoint
+ * reports, and the `group:` form that is the same for every member.
+ */
 export function addressesOf(written: Address, own: AgentAddress): ConversationAddresses {
   return { address: canonicalAddress(written, own), sharedAddress: groupOf(membersOf(written, own)) };
 }

@@ -22,8 +22,8 @@ export class GracePeriod {
     | { readonly kind: "waiting"; readonly total: number; readonly since: number } = { kind: "unknown" };
 
   /**
-   * Whether the view missed the start of the wait. If so, pass the backend's start time to `remainingMs`, because the
-   * user's visit may be shorter than the grace period.
+   * Whether the view does not know when the conversation started waiting. If so, pass the start time recorded by the
+   * backend to `remainingMs`, because the user may close the view before a grace period counted from now would end.
    */
   get needsStart(): boolean {
     return this.#state.kind === "unknown";
@@ -53,8 +53,9 @@ export class GracePeriod {
 }
 
 /**
- * Returns the awaited members to display, omitting retired devices because they never come back. They are kept if they
- * alone are blocking a proposed post, since a user could otherwise stall the conversation and hide that by signing out.
+ * Returns the members to show as holding up the conversation. Retired devices are omitted because they never come back,
+ * unless only their signatures are missing from a proposed post. Otherwise a user could stall the conversation and hide
+ * that by signing out.
  */
 export function shownAsAwaited(wait: Wait, members: readonly MemberFacts[]): readonly AgentAddress[] {
   const inUse = wait.members.filter((one) => members.find(({ agent }) => agent === one)?.device !== "retired");

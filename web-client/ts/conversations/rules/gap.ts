@@ -1,6 +1,7 @@
 /**
- * Determines the cause of a gap in a view's rows, and finds unread posts that are *buried* in an older page. A post
- * written below a gap is marked with a note, so the page must tell the user how to close the gap. Does no I/O.
+ * Determines why posts are missing between a view's rows (a *gap*), and finds unread posts that are *buried* in an
+ * older page that is not loaded. If the user posts while there is a gap, readers see a note that the post was written
+ * without seeing the missing ones, so the page must tell the user how to close the gap. Does no I/O.
  */
 import type { MemberFacts } from "./membership.js";
 import type { ConversationSnapshot, Row } from "./types.js";
@@ -30,8 +31,8 @@ export function buriedOf<Delivery extends Arrival>(
   const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author));
   if (first === undefined || entries.findLast(({ hash }) => hash === first.hash)) return undefined;
   if (!hasNewer) return first;
-  // Deliveries have no position, so `first` is only known to precede the entries if a later unread delivery is among
-  // them.
+  // Newer posts are not loaded either, and a delivery does not include its history position. `first` is therefore known
+  // to be older than the loaded entries only if a later unread delivery is among them.
   const hashes = new Set(entries.map(({ hash }) => hash));
   return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
 }

@@ -30,9 +30,9 @@ export const isOwn = ({ agent, user }: MemberFacts, viewer: Viewer): boolean =>
   agent === viewer.address || (user !== undefined && user === viewer.user);
 
 /**
- * Returns whether the viewer is a device and `written` is a `group:` address that does not include it. The
- * specification adds the local name to such an address, so a phone that opened a link from the user's laptop would
- * start a new, larger group.
+ * Returns whether the viewer is a device and `written` is a `group:` address that does not include it. This needs
+ * checking because the specification implicitly adds the local agent to such an address, so a phone that opened a link
+ * from the user's laptop would start a new, larger group.
  */
 export const omitsDevice = (written: Address, viewer: Viewer): boolean =>
   viewer.user !== undefined && isGroup(written) && !agentsIn(written).includes(viewer.address);

@@ -10,17 +10,17 @@ import { signersNeeded } from "./membership.js";
 import type { ConversationMember, ConversationSummary } from "./types.js";
 
 /**
- * Returns whether a post has been waiting long enough to point out that an awaited user has switched devices. Starting
- * a new conversation would split the history of `posts` certified posts, so only a first post qualifies immediately. A
- * wait with an unknown start time counts as long enough.
+ * Returns whether a post has been waiting long enough for the view to point out that a user it is waiting for has
+ * switched devices. That takes an hour, because following the user to a new conversation would split the history. It is
+ * immediate if there are no certified posts yet (`posts` is 0), or if the start of the wait (`since`) is unknown.
  */
 export const showsMoves = (posts: number, since: number | undefined, now: number): boolean =>
   posts === 0 || since === undefined || now - since >= HOUR_MS;
 
 /**
- * Sets `movedTo` on each awaited member whose user has a more recently used device in `later`, unless the remaining
- * members can end the wait. In a large group, somebody has always just used a phone, which is no reason to split the
- * history.
+ * Sets `movedTo` on each awaited member whose user has a more recently used device in `later`. Sets none if the
+ * remaining members can end the wait on their own, because in a large group someone has nearly always just used another
+ * device, which is no reason to start a new conversation.
  */
 export function withMoves(
   members: ConversationMember[],
@@ -47,9 +47,9 @@ export function nextMembersOf(members: readonly ConversationMember[]): Party[] |
 }
 
 /**
- * Returns whether an entry in the conversation list should be labelled as using an earlier device, to distinguish it
- * from another active conversation with the same people. An entry without such a counterpart is never labelled, because
- * a mere glance at another device would trigger the label.
+ * Returns whether an entry in the conversation list should be labelled as involving a device that its user has since
+ * switched from. The label distinguishes it from another active conversation with the same people. An entry without
+ * such a counterpart is never labelled, because even brief use of another device would trigger the label.
  */
 export function isEarlierLine(line: ConversationSummary, lines: readonly ConversationSummary[]): boolean {
   const hasSameMembers = ({ members }: ConversationSummary): boolean =>

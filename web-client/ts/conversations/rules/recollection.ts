@@ -18,13 +18,15 @@ import { keyOf } from "./rows.js";
 const JSON_LENGTH_MAX = 120_000;
 
 /**
- * The maximum number of changed rows to remember. One is already enough to warn the user and to mark their next post.
+ * The maximum number of rows to remember as having replaced a post shown earlier. One is already enough to warn the
+ * user, and to flag their next post to its readers as written after seeing different posts.
  */
 const CHANGED_MAX = 32;
 
 /**
- * How many history positions an entry may advance before it is written to the store again. With four or more members,
- * later posts keep overtaking those of an absent author, which would otherwise cost one write per post.
+ * How many certified posts a remembered sequence may be compared with before its progress is written to the store
+ * again. With four or more members, other posts keep being certified ahead of an absent author's, which would otherwise
+ * cost one write per post.
  */
 const POSITIONS_PER_WRITE = 64;
 
@@ -81,8 +83,9 @@ const idOf = /* @__PURE__ */ memoized((entry: RecollectionEntry): string => JSON
 const hashesOf = ({ posts }: Sequence): string[] => posts.map(({ hash }) => hash);
 
 /**
- * Matches `posts` against a remembered sequence. Returns the part of the sequence that is still outstanding, if any, or
- * `changed` entries for the posts that contradict it.
+ * Compares `posts` with a sequence of one author's posts that the view showed earlier. If they agree, returns the part
+ * of the sequence that has not appeared in `posts` yet, if any. Otherwise returns `changed` entries for the posts that
+ * contradict it.
  */
 function compare(sequence: Sequence, posts: readonly PostIdentity[]): RecollectionEntry[] {
   const shown = new Map(sequence.posts.map(({ postId, hash }) => [postId, hash]));
@@ -97,14 +100,15 @@ function compare(sequence: Sequence, posts: readonly PostIdentity[]): Recollecti
 }
 
 /**
- * Compares an existing entry with the pending rows, which are about to get entries of their own, and returns the
- * entries that should replace it.
+ * Compares an entry that records what was shown earlier with the uncertified posts that are about to be shown, and
+ * returns the entries that should replace it. The caller records those posts in new entries of their own.
  */
 function afterShowing(entry: RecollectionEntry, { total, pending }: Tail): RecollectionEntry[] {
-  // Another tab may be ahead of this one.
+  // Compare only a sequence that starts at the end of this tab's history. One written by another tab may start further
+  // on.
   if (!isSequence(entry) || entry.start !== total) return [entry];
-  // Keep a partly matched `pending` entry whole, because the remainder alone would wrongly claim to be the author's
-  // next posts.
+  // If only the start of a `pending` sequence matched, keep the whole sequence. It must list the author's very next
+  // posts, and the matched ones are not certified yet.
   return compare(entry, pending).map((rest) => (rest.kind === "pending" ? entry : rest));
 }
 
@@ -121,8 +125,9 @@ const byId = (entries: readonly RecollectionEntry[]): Map<string, RecollectionEn
   new Map(entries.map((entry) => [idOf(entry), entry]));
 
 /**
- * Indexes entries by id and enforces the size limits. If the entries do not fit, the sequences are converted to
- * `changed` entries, so that a flood of posts cannot make the view silently forget what it has shown.
+ * Indexes entries by id and enforces the size limits. If the entries do not fit, each remembered sequence of posts is
+ * replaced by a `changed` entry, which triggers a warning, so that a flood of posts cannot make the view silently
+ * forget what it has shown.
  */
 function bounded(entries: readonly RecollectionEntry[]): Map<string, RecollectionEntry> {
   const all = [...byId(entries)];
@@ -220,7 +225,8 @@ export class Recollection {
   }
 
   /**
-   * Clears the discrepancies that a sent post has reported in its context, so that later posts are not marked as well.
+   * Forgets the changed and missing posts that the user's latest post has reported in its context, so that the user's
+   * later posts do not report them again.
    */
   answer(reported: Discrepancies): Recollection {
     const absent = new Set(reported.absent);

@@ -99,8 +99,8 @@ test("a restored draft names no post that arrived after its first keystroke, whe
   const rowsFrom = (start) => rowsOf([...history.slice(start), ...announced([ASIDE])], { start });
   const context = { after: FIVE.hash, announced: [], meanwhile: [ASIDE.hash] };
   for (const start of [0, 1, 2, 3]) assert.deepEqual(contextBelow(rowsFrom(start), { reachedUpTo }), context);
-  // Since writing the draft, the user has read beyond `reachedUpTo` (first case), or still has not read that far
-  // (second case).
+  // `lastRead` lies after the draft's `reachedUpTo` in the first assertion and before it in the second. The context
+  // refers to whichever is earlier.
   assert.equal(contextBelow(rowsFrom(3), { reachedUpTo, lastRead: history[2] }).after, FIVE.hash);
   assert.equal(contextBelow(rowsFrom(3), { reachedUpTo, lastRead: history[0] }).after, HELLO.hash);
   for (const start of [0, 3]) assert.equal(contextBelow(rowsFrom(start), { reachedUpTo: START }).after, null);
@@ -148,7 +148,8 @@ test("a yes below a gap is marked, whether the app, a held device or a preview m
 test("a yes below unread posts in an older page is noted from the first of them", () => {
   const history = [HELLO, FIVE, THREE, ACCEPT];
   const [row] = rowsOf(certified(history).slice(3), { start: 3 });
-  // The result must not depend on `followsGap`, which is not set on rows that were read before the store was checked.
+  // The result must not depend on `followsGap`, which is not set on rows that were read while the store was still being
+  // verified at startup.
   for (const followsGap of [true, false]) {
     const yes = yesTo([{ ...row, followsGap }], { lastRead: { position: 1, hash: FIVE.hash } });
     assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, [{ kind: "crossed", first: 3, last: 4 }]);
@@ -232,8 +233,8 @@ test("whatever liars have certified, a yes is unmarked only below what its autho
     // not apply.
     if (new Set(all).size < all.length) return;
 
-    // A page that has loaded only the end of the history may omit the mark only if it shows no other member's post
-    // above the "yes".
+    // If the posts differ from those that Ann was shown, a page that has loaded only the end of the history must still
+    // put a mark on her "yes", provided that it shows another member's post above it.
     const above = all.slice(start, all.indexOf(yes));
     if (!isAsShown && above.some(({ author }) => author !== ANN))
       assert.notDeepEqual(kindsOf(yes, rowsOf(certified(all).slice(start), { start })), []);

@@ -46,11 +46,13 @@ export function contextOf(facts: Shown): Omit<PostContext, "at" | "replyTo"> {
   const { own, reached, present, absent, changed } = shown;
   const after = afterOf(shown);
   const announced = uncertifiedOf(reached, own);
-  // A certified post that arrived after the first keystroke will precede the new post and cause a mark anyway. An
-  // uncertified post must be listed, because it could vanish and leave an unmarked "yes" below an older offer.
+  // List every uncertified post that was shown, even one that arrived after the author started typing. Otherwise it
+  // could be withdrawn, and a "yes" to it would appear to accept an older offer, with no warning. A certified post that
+  // arrived that late need not be listed, because it precedes the new post in the history, so readers see a note about
+  // it anyway.
   const listed = new Set([...announced, ...uncertifiedOf(present, own), ...absent]);
-  // The author may be replying to either version of a changed post, so list neither: a dishonest member could get the
-  // listed version certified.
+  // If a post was replaced after it was shown, the author may be replying to either version. List neither, because a
+  // dishonest member could get the listed version certified.
   if (changed.length > 0 || listed.size > LISTED_POSTS_MAX) return { after, otherPosts: true };
   return { after, announced, meanwhile: [...listed].slice(announced.length) };
 }
@@ -67,9 +69,9 @@ export function lastSettledOf(shown: readonly Row[]): Anchor {
 /** Returns a copy of `shown` in which nothing after `limit` counts as having reached the author. */
 function limitTo(limit: Anchor, shown: Shown): Shown {
   const reached = shown.reached.filter(({ entry }) => entry !== undefined && entry.position <= limit.position);
-  // `afterOf` never returns a post beyond `lastRead`, and falls back to `lastRead` if no rows remain. `limit` therefore
-  // replaces `lastRead` if the user has read further since, or if there is no `lastRead` and `limit` is no longer among
-  // the loaded rows.
+  // Make the context's `after` stop at `limit`. `afterOf` never returns a post beyond `lastRead`, and falls back to
+  // `lastRead` if no rows remain, so use `limit` as `lastRead` in two cases: if it is earlier than `lastRead`, or if
+  // there is no `lastRead` and `limit` is older than the loaded rows.
   const isAboveRows = limit.position < (shown.present[0]?.entry?.position ?? -Infinity);
   const namesLimit = shown.lastRead ? limit.position < shown.lastRead.position : isAboveRows;
   return { ...shown, reached, lastRead: namesLimit ? limit : shown.lastRead };
@@ -97,8 +99,8 @@ const continues = (entries: readonly HistoryEntry[], next: HistoryEntry): boolea
 
 function afterOf({ own, reached, earlier, lastRead }: Shown): string | null {
   const settled = settledOf(reached);
-  // Compare positions instead of relying on `followsGap`, which is not set on rows that were shown before the store was
-  // checked.
+  // Compare positions instead of relying on `followsGap`, which is not set on rows that were shown while the store was
+  // still being verified at startup.
   if (lastRead && (settled.at(-1)?.position ?? Infinity) > lastRead.position) return lastRead.hash;
   const entries = settled[0] && continues(earlier, settled[0]) ? [...earlier, ...settled] : settled;
   const theirs = entries.findLast(({ author }) => author !== own);

@@ -66,8 +66,8 @@ export interface Row extends PostDisplay {
   readonly error: string | undefined;
   /**
    * Whether the other members cannot certify this post until its author's device is back online, as far as this device
-   * knows. If so, tell the author. `false` is not a guarantee: all the other members may have to come online, and the
-   * author's vote may not have left the device yet.
+   * knows. If so, tell the author. `false` does not guarantee that they can finish without the author: they may all
+   * have to come online first, and the author's vote may not have been sent yet.
    */
   readonly needsAuthor: boolean;
   readonly isUnread: boolean;
@@ -111,12 +111,13 @@ export interface ConversationMember {
    */
   readonly isAwaited: boolean;
   /**
-   * The device that this member's user has used more recently, set only while the member is awaited and the other
-   * members cannot end the wait. It is set immediately for a conversation's first post, and after an hour for later
-   * posts.
+   * The device that this member's user has used more recently than this one. Set only while a post is waiting for this
+   * member and cannot be certified by the other members alone: immediately for a conversation's first post, and after
+   * an hour for later posts.
    *
-   * Offer the user a new conversation: pass {@link addressWith} this member's `user`, and the `agent` of each member
-   * that has not moved. The waiting post cannot be withdrawn, and is still certified if the original device returns.
+   * Offer to start a new conversation: call {@link addressWith} with this member's `user`, and with the `agent` of each
+   * member that has not changed device. The waiting post cannot be withdrawn, and will still be certified if the
+   * original device comes back online.
    */
   readonly movedTo?: Device;
 }
@@ -144,7 +145,9 @@ export interface ConversationInvitation {
  * is on another of this user's devices, and `foreign-group` that it belongs to other people.
  */
 export interface ConversationSnapshot extends LoadState {
-  /** The certified posts in certified order, followed by the announced and unsent posts. */
+  /**
+   * The certified posts in certified order, followed by the posts that are not yet certified, whether sent or unsent.
+   */
   readonly rows: readonly Row[];
   /** Whether there are older rows for {@link ConversationActions.loadOlder} to load. */
   readonly hasOlder: boolean;
@@ -182,7 +185,8 @@ export interface ConversationSnapshot extends LoadState {
   /**
    * The keys of up to 32 rows that have taken the place of different, uncertified posts that a view on this device
    * showed earlier, possibly during a previous visit. The rows are not necessarily loaded. If the list is not empty,
-   * warn the user that their next post will be marked. Sending that post clears the list.
+   * tell the user that their next post will carry a warning, visible to its readers, that its author was shown
+   * different posts. Sending that post clears the list.
    */
   readonly changedRows: readonly string[];
   /**
@@ -259,8 +263,8 @@ export interface ConversationSummary extends ConversationAddresses {
   /** Whether a stranger started the conversation and this agent has neither accepted it nor replied. */
   readonly isFromStranger: boolean;
   /**
-   * Whether the conversation is from a stranger who is not blocked. A group started by a blocked stranger continues,
-   * but no longer asks for a response.
+   * Whether the conversation is an invitation, that is, from a stranger who is not blocked. A group started by a
+   * blocked stranger continues, but the user is no longer asked to accept it.
    */
   readonly isInvitation: boolean;
   /**

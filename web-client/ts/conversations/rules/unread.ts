@@ -70,8 +70,8 @@ export function marksFor<Delivery extends Arrival>(
   { rows, hasNewer, deliveries }: Loaded<Delivery>,
 ): { see: string[]; acknowledge: Delivery[] } {
   const delivered = new Set(deliveries.map(({ hash }) => hash));
-  // An announced post has no delivery, and neither does a post that was certified between reading the inbox and reading
-  // the history.
+  // Find the newly read posts that have no inbox delivery to acknowledge: uncertified posts, and posts that were
+  // certified between loading the inbox and loading the history.
   const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
   // Loaded posts that the user was not shown stay unread.
   const unseen = new Set(rows.filter(({ hash }) => !read.has(hash)).map(({ hash }) => hash));

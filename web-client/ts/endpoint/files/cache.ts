@@ -101,7 +101,8 @@ export class FileCache {
 
   /** Caches a ciphertext, unless the signal aborts before the write starts. */
   async write(digest: string, sealed: Bytes, signal: AbortSignal): Promise<void> {
-    // Expected: a TypeError, in an origin without its own storage.
+    // Expected: `usage` rejects with a TypeError in an origin without its own storage. The quota is then treated as
+    // unlimited.
     const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
     // The store shares this quota and cannot work without free space, so never fill more than half of it.
     if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;

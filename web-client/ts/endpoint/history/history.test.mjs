@@ -11,7 +11,9 @@ import { ConclaveError } from "../../rules/errors.ts";
 const EXPORT = new URL("../../../../crates/conversation/tests/export/history.jsonl", import.meta.url);
 const file = fs.readFileSync(EXPORT, "utf8");
 const [descriptor, ...items] = file.trimEnd().split("\n");
-/** Returns the position after the first `at` items of the file. */
+/**
+ * Returns the history position, as `[records, re-anchors]`, after the first `at` items of the exported test history.
+ */
 const place = (at) => {
   const before = items.slice(0, at).map((item) => JSON.parse(item).kind);
   return [

@@ -293,7 +293,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
         const entry = entryOf(item, position++, members);
         entries.push(this.#isLazy ? withLazyContent(entry, JSON.stringify(entry.content)) : entry);
       }
-      // Do not offer another page if only re-anchors remain.
+      // If no posts remain, only re-anchors, report this page as the last one.
       if (next[0] >= end[0]) return { entries, total: end[0], next: undefined };
       if (entries.length >= limit) {
         const id = resumed?.id ?? this.#snapshots.add(snapshot);

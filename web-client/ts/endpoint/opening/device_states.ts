@@ -1,7 +1,7 @@
 /**
- * Checks with the Registry that a device is still in use before its invitation is admitted on the strength of who its
- * user is. The device's signed agent card is not enough, because it identifies the user permanently, even after the key
- * has been stolen.
+ * Checks with the Registry that a device has not been retired or suspended, before its invitation is admitted because
+ * it belongs to a trusted user. The device's signed agent card is not enough, because it identifies the user
+ * permanently, even after the key has been stolen.
  */
 import { delayAfter } from "../../backend/transport/retry.js";
 import { hasCode } from "../../rules/errors.js";

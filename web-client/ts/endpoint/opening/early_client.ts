@@ -119,7 +119,8 @@ export class EarlyClient implements EndpointClient, EarlyStore {
     if (this.#phase !== "checking") return undefined;
     const call = async <O extends Operation>(operation: O, args: ArgumentsOf<O>) =>
       ((await this.#read(operation, args)) as ResultOf<O> | undefined) ?? Promise.reject(new Error("no early answer"));
-    // Expected: the "no early answer" error from `call` above.
+    // Expected: `call` above rejects with "no early answer" if only the engine can serve the read. The caller then
+    // receives `undefined`.
     return new History({ call }, new Snapshots(), address, options).catch(() => undefined);
   }
 

@@ -173,7 +173,7 @@ function decideBy(
           client.log.warn("invitation from a retired or suspended device refused", { conversation: address });
         else await client.call("choose", ["admit", address]);
       } catch (error) {
-        // The invitation keeps waiting, and `Endpoint.invitations` lists it.
+        // After a failure, the invitation stays pending, and `Endpoint.invitations` lists it.
         client.log.failed("admitting an invitation", error, { conversation: address });
       }
     }

@@ -41,7 +41,7 @@ export async function unpackAgent<Opened>(
 ): Promise<OpeningOptions<Opened>> {
   const [host, named] = selectHost(options);
   const { backend, url, signal, credential, headers, fetch } = options;
-  // An untrusted file could contain the URL of any server.
+  // Never send credentials to the URL recorded in the file, because an untrusted file could name any server.
   if ((backend ?? url) === undefined && (credential ?? headers ?? fetch) !== undefined) {
     throw invalidOptions("pass `url` too: credentials are not sent to an address from a file");
   }
@@ -49,7 +49,8 @@ export async function unpackAgent<Opened>(
   const name = moved.agent.agent_name;
   if ((options.name ?? name) !== name) throw invalidOptions(`the file contains the agent ${name}: omit \`name\``);
   const address = backend === undefined ? (url ?? moved.url) : url;
-  // The address counts as confirmed, because the caller paired this agent with it and the server had no say.
+  // Skip the confirmation of a new deployment address, because it comes from the caller's options or file, not from a
+  // server's claim to be the deployment.
   const opening = { confirmAddress: true, ...options, name, url: address } as OpeningOptions<Opened>;
   const connection = connectionOf(opening);
   await unpackStore(

@@ -100,7 +100,8 @@ async function joinStore<Opened extends Named>(
   openingEnded: AbortSignal,
 ): Promise<Opened> {
   const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
-  // The log is given its name further down, because a device learns that name from its login.
+  // The log is labelled with the agent's name or the user further down, because a device learns its user only from the
+  // login.
   let log = createLog(options.logger);
   const phases = new Set<OpeningProgress["phase"]>();
   const offered = new Deferred<EarlyOffer>();
@@ -183,7 +184,7 @@ async function joinStore<Opened extends Named>(
       // been registered.
       if (endpoint.name !== registered) throw storeDeleted();
       // The owning tab may use a different address and credential, so each tab checks its own by fetching the
-      // Registry's key. A tab that has just registered has already done so.
+      // Registry's key. A tab that has just registered the agent has already fetched the key.
       const key = phases.has("registering")
         ? undefined
         : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
@@ -235,7 +236,7 @@ async function requestPersistence(): Promise<boolean> {
   try {
     return await navigator.storage.persist();
   } catch {
-    // Expected: a TypeError, outside a page.
+    // Expected: a TypeError outside a page, where `navigator.storage.persist` does not exist.
     return false;
   }
 }

@@ -78,8 +78,8 @@ export async function readOnlyOptions<Opened>(
   const { registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm } = options;
   const kept = { name, user, registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm };
   const fetch = () => Promise.reject(refusal());
-  // A new address needs confirmation only because its server would see the agent's signed token, and a read-only
-  // endpoint sends nothing.
+  // Skip the confirmation of a new deployment address. It exists only to keep the agent's signed token from an unknown
+  // server, and a read-only endpoint sends nothing.
   return {
     ...kept,
     url,

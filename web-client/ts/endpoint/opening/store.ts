@@ -105,8 +105,8 @@ export class SelectedStore implements Store {
   async #requireKnownAddress(host: Host, store: string): Promise<void> {
     const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };
     if (confirmAddress === true || selectHost(this.#options)[1] !== undefined) return;
-    // `src/endpoint/addresses.rs` writes this row.
-    // Expected: `corrupt`. A damaged store must remain deletable.
+    // Read the deployment addresses at which this store has been opened. `src/endpoint/addresses.rs` writes this row.
+    // Expected: the read fails with `corrupt` if the store is damaged, and such a store must remain deletable.
     const [row] = (await readValues(host, store, "local", [["addresses"]]).catch(() => undefined)) ?? [];
     const known = row && new TextDecoder().decode(row).split("\n");
     const address = storedAddress(baseAddress(url));

@@ -67,9 +67,9 @@ export class PendingSends {
   }
 
   /**
-   * Runs a call to the engine, and tracks it until it settles or `onStored` is called with `postId`. A send started
-   * with `prepare` finishes with such a call, and has two entries in the meantime. The duplicate does not affect any
-   * waiting, and lets that send use the public `Endpoint.send`.
+   * Runs a call to the engine, and tracks it as a pending send until it settles or `onStored` is called with `postId`.
+   * A send started with `prepare` ends in such a call, and is then tracked twice. That is harmless to code that waits
+   * for sends, and lets such a send use the public `Endpoint.send`.
    */
   track<T>(postId: string, call: () => Promise<T>): Promise<T> {
     return this.#run({ ended: new Deferred(), postId }, call);
@@ -96,7 +96,8 @@ export class PendingSends {
    * that it can. New sends are rejected until `hold` aborts.
    */
   async stopInAllTabs(hold: AbortSignal, signal: AbortSignal): Promise<void> {
-    // Expected: the abort reason of `hold`, or the endpoint's shutdown, which the next call also reports.
+    // Expected: the call rejects when `hold` aborts, which is how it normally ends, or when the endpoint shuts down,
+    // which the `drain` call below also reports.
     this.#client.call("holdSends", [], hold).catch(() => undefined);
     await this.#client.call("drain", [false], signal);
   }
@@ -120,7 +121,8 @@ export class PendingSends {
     this.#sends.delete(send);
     send.ended.resolve(undefined);
     if (!this.isEmpty) return;
-    // Firefox excludes a page with this listener from its back/forward cache.
+    // Remove the listener once it is not needed, because Firefox excludes a page that has one from its back/forward
+    // cache.
     page()?.removeEventListener("beforeunload", this.#askBeforeLeaving);
     this.#announcement?.abort();
     this.#announcement = undefined;
@@ -133,8 +135,8 @@ export class PendingSends {
   #announce(): void {
     if (this.#announcement !== undefined) return;
     const announcement = (this.#announcement = new AbortController());
-    // Expected: the abort reason of `announcement`, or an endpoint failure, which the send also receives. The next send
-    // retries.
+    // Expected: the call rejects when `announcement` aborts, which is how it normally ends, or when the endpoint fails,
+    // which also fails the pending send. The next send repeats the call.
     this.#client.call("announceSends", [], announcement.signal).catch(() => {
       if (this.#announcement === announcement) this.#announcement = undefined;
     });

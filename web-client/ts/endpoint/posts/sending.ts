@@ -45,22 +45,23 @@ export async function sendOnce(
     client.call("sendOnce", [address, contentJson, postId, untilStored, keyOf(key)], options.signal);
   const store = async (contentJson: string) => ({ contentJson, sent: await call(contentJson, true) });
 
-  // The engine compares the whole content with that of the key's original post, but each attempt has a new context. On
-  // a conflict, therefore, retry with this content and the original post's context. The post stored under a key never
-  // changes, so there is no race with other calls.
+  // The engine compares the whole content with that of the post originally stored under the idempotency key, but each
+  // attempt has a new context part. After a conflict, retry with this content and the original post's context. The post
+  // stored under a key never changes, so there is no race with other calls.
   const storeAsRepeat = async (refusal: unknown) => {
     if (!hasCode(refusal, "idempotency-conflict")) throw refusal;
     const first = await client.call("findSent", [address, keyOf(key)], options.signal);
     if (first === undefined) throw refusal;
     const repeat = withContextOf(JSON.parse(json) as Content, first.content);
     return store(JSON.stringify(repeat)).catch((thrown: unknown) => {
-      // The original post is valid, so invalid content must differ from it, and the conflict is real.
+      // If the retried content is invalid, it cannot equal the original post, which was valid, so report the original
+      // `idempotency-conflict`.
       throw hasCode(thrown, "content-invalid") ? refusal : thrown;
     });
   };
 
-  // The key may already have a post with a different id, in which case no event would report this send as stored. So
-  // one call stores the post, and a second waits for its certification.
+  // The idempotency key may already have a post with a different id, in which case no event would report this send as
+  // stored. Two calls are therefore made: one stores the post, and the other waits for its certification.
   const sending = pending
     .track(postId, () => store(json).catch(storeAsRepeat))
     .then(({ contentJson, sent }) => (endsWhenStored ? sent : call(contentJson, false).catch(asPending)));

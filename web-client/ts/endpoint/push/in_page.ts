@@ -30,8 +30,8 @@ export async function servePushInPage(endpoint: InPage): Promise<void> {
   };
   const follow = async (): Promise<void> => {
     for (const registration of await workers.getRegistrations()) {
-      // A service worker opens the device of whichever user is logged in. After a failure, the next push or the next
-      // opening retries.
+      // The service worker opens this agent on a push only if the agent is the logged-in user's device. If updating the
+      // subscription fails, it is retried on the next push or when the endpoint next opens.
       await endpoint
         .followSubscription(registration, endpoint.user !== undefined)
         .catch(endpoint.log.onFailure("renewing the push subscription"));

@@ -18,8 +18,8 @@ export interface BrowserTarget {
   /** The registration of the service worker that handles the pushes. A registration can serve only one agent. */
   readonly registration: ServiceWorkerRegistration;
   /**
-   * The title of the notification that is shown until the post is read, such as "New message". Must be 1 to 256 bytes
-   * long.
+   * The title of the placeholder notification that is shown until the service worker has fetched the post, such as "New
+   * message". Must be 1 to 256 bytes long.
    */
   readonly title: string;
   /**

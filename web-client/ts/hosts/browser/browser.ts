@@ -80,7 +80,7 @@ export const browser: PlatformHost = {
   },
 
   peers(store) {
-    // The store and each tab have their own lock and broadcast channel, which share a name.
+    // The store has a lock and a broadcast channel with the same name, and so does each tab.
     const nameOf = (tab?: string): string =>
       tab === undefined ? storeLockName(store) : `conclave-tab/${store}/${tab}`;
     return {

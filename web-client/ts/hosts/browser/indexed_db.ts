@@ -57,7 +57,7 @@ const isUnknown = (thrown: unknown): boolean => isError(thrown) && thrown.name =
 const isDenied = (): Promise<boolean> =>
   navigator.locks.query().then(
     () => false,
-    // Expected: a SecurityError, which means that access is denied.
+    // Expected: the lock query rejects with a SecurityError, which means that access is denied.
     () => true,
   );
 
@@ -111,7 +111,7 @@ export function canStore(value: unknown): Promise<boolean> {
       try {
         request.result.createObjectStore("probe").put(value, 0);
       } catch {
-        // Expected: a DataCloneError, which means that the value cannot be stored.
+        // Expected: `put` throws a DataCloneError, which means that the value cannot be stored.
         resolve(false);
       }
       abort(request.transaction as IDBTransaction);
@@ -295,7 +295,8 @@ function abort(transaction: IDBTransaction): void {
   try {
     transaction.abort();
   } catch {
-    // Expected: an InvalidStateError, if the transaction has already aborted or committed.
+    // Expected: `abort` throws an InvalidStateError if the transaction has already aborted or committed, in which case
+    // there is nothing to do.
   }
 }
 

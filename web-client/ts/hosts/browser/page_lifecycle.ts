@@ -28,8 +28,9 @@ function watch(callbacks: Set<() => void>, callback: () => void): () => void {
 }
 
 /**
- * Runs the callbacks registered for a lifecycle event. All endpoints share this one listener, because a lock is
- * released only after the listener returns. By then, every endpoint in the page has stopped waiting for that lock.
+ * Runs the callbacks registered for a page lifecycle event. All endpoints share this one listener, because a lock
+ * release takes effect only after the listener returns. By then, every endpoint in the page has cancelled its own
+ * request for the lock, so none of them can acquire it while the page is being suspended.
  */
 function notify({ type }: Event): void {
   for (const callback of [...CALLBACKS[type as keyof typeof CALLBACKS]]) callback();

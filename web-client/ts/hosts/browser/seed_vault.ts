@@ -52,7 +52,8 @@ export function seedVault(host: Host, store: string): SeedVault {
         });
       }
       const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
-      // Use the stored copy: a browser that cannot read the key back must fail now, before the seed depends on it.
+      // Encrypt with the key as read back from the database, so that a browser that cannot read it back fails now,
+      // before the seed depends on it.
       const sealed = await crypto.subtle.encrypt(
         { name: "AES-GCM", iv },
         (await readKey()) as CryptoKey,
@@ -68,7 +69,8 @@ export function seedVault(host: Host, store: string): SeedVault {
         .decrypt({ name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) }, key, bytes.slice(NONCE_BYTES))
         .then(
           (seed) => toBase64url(new Uint8Array(seed)),
-          // Expected: an OperationError, if the seed was encrypted with a different key.
+          // Expected: decryption rejects with an OperationError if the seed was encrypted with a different key, which
+          // counts as a lost key.
           () => undefined,
         );
     },

@@ -33,7 +33,7 @@ export function onReleased(name: string, signal: AbortSignal, callback: () => vo
     release();
     callback();
   };
-  // Expected: the signal's reason.
+  // Expected: the lock request rejects when the signal aborts, and the callback must then not run.
   acquireLock(name, signal).then(granted, () => undefined);
 }
 

@@ -173,7 +173,7 @@ function parseAgent({ agent = "" }: Locals): AgentRow | undefined {
     // key database or backup.
     return row.agent_name.match(/^[a-z0-9-]+$/) && typeof row.seed === "string" ? row : undefined;
   } catch {
-    // Expected: a SyntaxError or TypeError for a malformed row, which the caller reports.
+    // Expected: parsing a malformed row throws a SyntaxError or TypeError. The caller reports the failure.
     return undefined;
   }
 }

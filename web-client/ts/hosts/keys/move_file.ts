@@ -65,7 +65,8 @@ export async function openFile(file: Blob, passphrase: string): Promise<TableChu
     if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join())
       throw new TypeError("its header is corrupt");
     const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
-    // Expected: Web Crypto's OperationError, which gives no reason.
+    // Expected: decryption rejects with an OperationError, which gives no reason. The header's checksum has been
+    // verified, so the passphrase must be wrong.
     await decrypt(header.slice(-TAG_BYTES)).catch(() => {
       throw new ConclaveError("wrong-passphrase", "wrong passphrase for this file");
     });

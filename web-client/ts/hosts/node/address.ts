@@ -54,7 +54,7 @@ export function readAddress(file: string): string | undefined {
       isWindows || [path.dirname(address), `${file}.owner`].every((part) => belongsToUser(fs.lstatSync(part)));
     return lock === lockId(file) && isOurs ? address : undefined;
   } catch {
-    // Expected: ENOENT, if no process currently owns the store.
+    // Expected: ENOENT, because the address file does not exist while no process owns the store.
     return undefined;
   }
 }
@@ -71,7 +71,7 @@ export function removeAddress(file: string): void {
     fs.rmSync(address, { force: true });
     fs.rmdirSync(path.dirname(address));
   } catch {
-    // Expected: EACCES or ENOENT. Leftover files are harmless.
+    // Expected: deleting the files fails with EACCES or ENOENT. Leftover files are harmless.
   }
 }
 

@@ -51,8 +51,8 @@ export class SqliteDatabase implements Database {
       upgrade?.(this);
       this.#fence = this.#readFence();
       this.version = this.#pragma("user_version");
-      // If the file belongs to another program, prefix its table names so that none is mistaken for ours and the file
-      // is rejected.
+      // If the file belongs to another program, report its table names with a prefix. None is then mistaken for one of
+      // ours, so the file will be rejected.
       const mark = this.#pragma("application_id") === APPLICATION_ID ? "" : "foreign ";
       this.tables = this.#prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'")
         .all()
@@ -133,14 +133,15 @@ export class SqliteDatabase implements Database {
       const changes = work();
       for (const change of changes) writeTable(this.#run, change);
       sqlite.exec("COMMIT");
-      // Registering a name is permanent, so checkpoint its key into the main file. People mistake the write-ahead log
-      // for a temporary file.
+      // A name is registered to a key permanently, so checkpoint the agent's key into the main file straight away.
+      // People may mistake the write-ahead log for a temporary file and discard it.
       if (changes.some(isIdentity)) this.#medium.consolidate(sqlite);
     } catch (thrown) {
       try {
         sqlite.exec("ROLLBACK");
       } catch {
-        // Expected: "no transaction is active", because SQLite rolls back automatically when the disk is full.
+        // Expected: `ROLLBACK` fails with "no transaction is active" if SQLite has already rolled back, as it does when
+        // the disk is full.
       }
       throw storeError(this.#medium.name, thrown);
     }

@@ -34,7 +34,7 @@ export function readFrames(socket: Socket, onFrame: (value: unknown) => void): v
       try {
         value = unpack(JSON.parse(Buffer.concat([...pieces, rest.subarray(0, end)]).toString()));
       } catch {
-        // Expected: a SyntaxError, if the peer does not speak this protocol.
+        // Expected: parsing throws a SyntaxError if the peer does not speak this protocol.
         return void socket.destroy();
       }
       [pieces, length, rest] = [[], 0, rest.subarray(end + 1)];

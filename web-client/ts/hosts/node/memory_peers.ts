@@ -51,7 +51,7 @@ export class MemoryPeers implements Peers {
   ownWithin(waitMs: number): Promise<(() => void) | undefined> {
     const deadline = new AbortController();
     const cancel = startTimer(() => deadline.abort(), waitMs);
-    // Expected: the deadline's AbortError.
+    // Expected: `own` rejects with an AbortError when the deadline passes, which is reported as `undefined`.
     return this.own(deadline.signal)
       .catch(() => undefined)
       .finally(cancel);

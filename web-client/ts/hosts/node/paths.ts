@@ -28,7 +28,7 @@ export function resolvePath(given: string | URL): string {
   try {
     return fs.realpathSync(file);
   } catch {
-    // Expected: ENOENT, for a new store.
+    // Expected: `realpathSync` throws ENOENT for a new store, whose file does not exist yet.
     return file;
   }
 }

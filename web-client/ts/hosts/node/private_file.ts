@@ -60,8 +60,8 @@ export function closeToOthers(file: string): void {
     try {
       if ((fs.statSync(part).mode & OTHERS) !== 0) fs.chmodSync(part, OWNER_ONLY);
     } catch {
-      // Expected: ENOENT for a missing companion file, or EPERM on a file system without permissions. Running the agent
-      // is more useful than refusing to.
+      // Expected: ENOENT for a missing `-wal` or `-shm` file, or EPERM from `chmod` on a file system without
+      // permissions. Neither is a reason to stop the agent from running.
     }
   }
 }

@@ -64,7 +64,7 @@ class World {
       now: () => this.nowMs,
       onDropped: () => (this.dropped += 1),
     });
-    // Wrap `update` so that by default its listing covers all topics.
+    // Wrap `update` so that by default it syncs the subscriptions of all topics, not just a subset.
     const update = recipient.update.bind(recipient);
     const look = (names, stored) => async () => ({
       listed: names.map((name) => [name, text("key")]),
@@ -139,7 +139,8 @@ test("after any crashes, lost answers and restores, one update leaves exactly th
         await recipient.update();
       } catch (error) {
         assert.match(error.message, /planted/, `seed ${seed}`);
-        // A failed write ends the endpoint, whereas it may keep running after a failed call.
+        // Reopen the recipient after every failed write, which ends a real endpoint, but only sometimes after a failed
+        // call, which an endpoint can survive.
         if (error.name === "RangeError" || draw(2) === 0) recipient = world.open();
       }
     }

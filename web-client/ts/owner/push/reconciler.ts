@@ -225,8 +225,8 @@ export class PushReconciler {
         problem = recipient.problem;
       }
       if (problem && own.length === 0 && recipient.target) own = await this.#listed(recipient.target);
-      // Report every topic as subscribed, even those that could not be, or their conversations would never be evicted
-      // from memory. The periodic sweep covers those topics instead.
+      // Tell the engine that every topic is subscribed to, even where subscribing failed, or those conversations would
+      // never be evicted from memory. The periodic check of all topics (the sweep) finds their new envelopes instead.
       if (this.#isLazy) await this.#handle.subscribed(own.map(([topic]) => topic));
       this.#report(recipient.isEnabled, problem);
       return problem;

@@ -35,9 +35,9 @@ export interface ChatProps extends ChatAppearance {
    */
   readonly address: Address | null | undefined;
   /**
-   * Enables the offer to start a new conversation when a member has moved to another device or has retired their
-   * device. Called with the new conversation's address, which you should pass back as `address`. All other members keep
-   * their devices.
+   * Called with the address of a new conversation that the user has chosen to start, which you should pass back as
+   * `address`. If this is set, the chat offers a new conversation when a member has moved to another device or has
+   * retired their device. All other members take part with the same devices as before.
    */
   readonly onSelect?: ((address: GroupAddress) => void) | undefined;
   /** A title to show above the members' names. It is not sent, signed or included in exports. */
@@ -153,7 +153,7 @@ function Conversation(props: ConversationProps): ReactNode {
   const send = useSendUntilDrawn(reading.send, view.rows);
   const facts = useChatFacts(address, own, { view, isEndedByApp, isLoadingUnread, missed });
   const notices = noticesOf(facts);
-  // App cards and the message field share these props for sending.
+  // The app's custom cards (see `renderData`) and the message field share these props for sending posts.
   const sender = { address, writing: writingOf(facts), getShown, send };
   const keepFocus = (): void => scroller?.focus();
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));

@@ -215,8 +215,8 @@ export function ConversationList(props: ConversationListProps): ReactNode {
     <div ref={withStyles} className={`conclave-conversations ${className}`}>
       {error && <Alert text={words.error(error)} />}
       {isEmpty && <p className="conclave-hint">{isLoading ? words.loading : words.noConversations}</p>}
-      {/* Invitations come last and may be scrolled out of view. However many there are, they take up only this one
-          button above the known conversations. */}
+      {/* Invitations are listed last and may be scrolled out of view, so this button jumps to them. It takes up the
+          same space above the known conversations however many invitations there are. */}
       {hasBoth && invitations > 0 && <Button label={words.invitations(invitations)} onPress={goToStrangers} />}
       <Section {...shared} lines={known} listRef={knownList} label={words.conversations} />
       {hasBoth && <p className="conclave-hint">{words.fromStrangers}</p>}

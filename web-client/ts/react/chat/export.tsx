@@ -91,7 +91,8 @@ export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportP
       <p>
         {words.fingerprint} <code translate="no">{fingerprint}</code>
       </p>
-      {/* These are links, because browsers block a window that is opened long after the click. */}
+      {/* "Save" and "check" are links rather than buttons, because browsers block a window that a script opens long
+          after the click. */}
       <div className="conclave-buttons">
         <a className="conclave-action conclave-primary" href={href} download={download}>
           {words.save}

@@ -8,7 +8,10 @@ import type { Presenter } from "./presenter.js";
 /** The number of `data-colour` values in `styles.ts`. */
 const COLOURS = 4;
 
-/** Orders users before agents, because space is limited and a person matters more than a witness. */
+/**
+ * Orders users before agents, because there may not be space for every name, and a person matters more to the reader
+ * than an automated member.
+ */
 const usersFirst = (parties: readonly Party[]): Party[] => [...parties.filter(isUser), ...parties.filter(isAgent)];
 
 interface PartiesProps {
@@ -17,13 +20,15 @@ interface PartiesProps {
 }
 
 /**
- * Renders a list of names. Each name and tag has its own element, so that a name cannot pose as two names or as a tag.
+ * Renders a list of names. Each name and each tag (a label such as the one that identifies an agent) has its own
+ * element, so that a name cannot pose as two names or as a tag.
  */
 export function Names({ parties, show }: PartiesProps): ReactNode {
   return (
     <span className="conclave-names">
       {usersFirst(parties).map((party) => {
-        // In a group, tags are shown beside the posts instead.
+        // In a group, a member's tag (such as the label that identifies an agent) is shown beside its posts instead of
+        // in this list.
         const tag = parties.length === 1 ? show.words.tag(party) : undefined;
         return (
           <span key={party}>

@@ -17,8 +17,8 @@ import { type ChatFacts, type Warnings, warningsOf } from "./rules/notices.js";
 import { useHasLasted } from "./use_has_lasted.js";
 
 /**
- * How long a `loading` gap must last before the chat warns about it. After time offline, a view shows the newest posts
- * first, and the earlier ones usually follow within a second.
+ * How long earlier posts must have been missing (a `loading` gap) before the chat warns about them. After time offline,
+ * a view shows the newest posts first, and the earlier ones usually follow within a second.
  */
 const GAP_DELAY_MS = 1_500;
 
@@ -51,8 +51,8 @@ function useWarnings(address: Address): Warnings {
 }
 
 /**
- * Returns the gap to warn about in a banner, ignoring a `loading` gap until it has lasted a while. The divider in the
- * timeline appears immediately regardless.
+ * Returns the kind of gap (a run of posts missing from the timeline) to warn about in a banner, ignoring a `loading`
+ * gap until it has lasted a while. The divider in the timeline appears immediately regardless.
  */
 export function useLastingGap({ gap }: Pick<ConversationSnapshot, "gap">): ConversationSnapshot["gap"] {
   return useHasLasted(gap, gap === "loading" ? GAP_DELAY_MS : 0) ? gap : undefined;

@@ -64,7 +64,7 @@ export interface ChatWords {
    * in which a member has since used another device.
    */
   readonly earlierDevice: string;
-  /** The prefix in the conversation list for a last post that carries the `fromRetired` warning. */
+  /** The prefix in the conversation list for the preview of a post from a retired or suspended device. */
   readonly isRetired: string;
   /** The preview in the conversation list for a conversation with no posts. */
   readonly noPosts: string;
@@ -130,7 +130,7 @@ export interface ChatWords {
   readonly storedBy: (names: string) => string;
   /** Returns the text for a post's time that is only the author's unverified claim. */
   readonly authorsDate: (time: string) => string;
-  /** Formats a certified post's number. The report on an export uses the same numbering. */
+  /** Formats a certified post's number. The verification report for an exported history uses the same numbering. */
   readonly number: (number: number) => string;
   /**
    * Returns the text that identifies the post that a reply quotes, shown before that post's author. `number` is
@@ -146,9 +146,9 @@ export interface ChatWords {
   /** The text shown instead of a quotation when the quoted post is hidden, not loaded, or not above the reply. */
   readonly replyNotShown: string;
   /**
-   * Returns the text of a mark, which explains why a post could be misread. `name` is the author's name, or `undefined`
-   * for the user's own post. What an author had seen is only that author's claim, so do not state it as fact or blame
-   * another member.
+   * Returns the text of a mark: a note or warning beside a post that explains why it could be misread. `name` is the
+   * author's name, or `undefined` for the user's own post. What an author had seen is only that author's claim, so do
+   * not state it as fact or blame another member.
    */
   readonly mark: (mark: PostMark, name: string | undefined) => string;
   /** The warning shown when a dishonest author has put this post where the chat previously showed a different one. */
@@ -317,7 +317,10 @@ export interface ChatWords {
   readonly markRead: string;
   /** The label of the button that scrolls to the unseen posts reported by the `buried` or `missed` banner. */
   readonly goToUnseen: string;
-  /** The banner that warns the user before they write below a `gap`, where some posts are not shown. */
+  /**
+   * The banner shown when some earlier posts are missing from the timeline. It warns that a post written now will state
+   * that the user had not seen them all.
+   */
   readonly belowGap: string;
 }
 

@@ -24,7 +24,8 @@ export const encrypt = (key: string, plain: Bytes): Promise<Bytes> => run("encry
 
 /** Decrypts a file, or returns `undefined` if the ciphertext does not authenticate under `key`. */
 export const decrypt = (key: string, sealed: Bytes): Promise<Bytes | undefined> =>
-  // Expected: Web Crypto's OperationError, which gives no reason.
+  // Expected: Web Crypto throws an OperationError if authentication fails. It gives no reason, so `undefined` loses no
+  // information.
   run("decrypt", key, sealed).catch(() => undefined);
 
 /** Returns the SHA-256 hash in lower-case hexadecimal, as `sha256sum` prints it. */

@@ -21,8 +21,8 @@ const visible = (text) => text.replace(/\p{Cf}/gu, "");
 const drawn = (text, direction) => visible(bidi.getReorderedString(text, bidi.getEmbeddingLevels(text, direction)));
 
 /**
- * Returns random texts with direction marks that are judged harmless. Each `a`, `1` and alef is varied by position, so
- * that swapped characters can be detected.
+ * Returns random texts whose direction marks `markHidden` accepts as harmless. Each `a`, `1` and alef is replaced by a
+ * letter or digit that depends on its position, so that swapped characters can be detected.
  */
 function passing(pieces, start = "") {
   const distinct = (sign, at) => String.fromCharCode(sign.charCodeAt(0) + (at % 9));

@@ -172,7 +172,7 @@ function readingDirection(part: Characters, base: Direction): Direction {
 interface Swap {
   readonly one: Character;
   readonly next: Character;
-  /** The characters between the two swapped characters, in logical order. */
+  /** The characters that lie, in logical order, between the two characters whose displayed order is swapped. */
   readonly between: Characters;
   /** The direction in which the two swapped characters are displayed. */
   readonly direction: Direction;

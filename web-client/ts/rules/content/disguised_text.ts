@@ -73,7 +73,10 @@ function isFalseName(name: string, marker: TextMarker): boolean {
   return respelt(plain) !== safeFileName(plain) || FALSE_ENDING.test(plain) || marker.hasHidden(name);
 }
 
-/** Returns the kinds of disguise found in a JSON value and in the given file names. */
+/**
+ * Returns the kinds of spoofing, such as hidden text or look-alike letters, found in a JSON value and in the given file
+ * names.
+ */
 export function disguisesIn(
   value: unknown,
   files: readonly { readonly name: string }[] = [],

@@ -17,8 +17,8 @@ const MARK_IN_URL = /__[a-z]\w*?__|\/\*\*\/|(([*_~|])\2*)/g;
  */
 const STRONG = /^(?:\*\*|~~)/;
 
-// Other delimiters open only at the start of a word, which rules out `snake_case` and `^_^`. Chinese and Japanese
-// characters count as word boundaries because those scripts do not use spaces.
+// Emphasis delimiters other than `**` and `~~` open only at the start of a word, which rules out `snake_case` and
+// `^_^`. Chinese and Japanese characters count as word boundaries because those scripts do not use spaces.
 const BEFORE_OPENING = /[\s\p{Ps}\p{Pi}"':—*_~|\u3000-\u9fff\uff00-\uffef]/u;
 const AFTER_OPENING = /[\p{L}\p{N}\p{Ps}\p{Pi}`*_~|]/u;
 

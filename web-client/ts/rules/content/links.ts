@@ -65,7 +65,7 @@ function leadsToWrittenHost(url: string): boolean {
   try {
     return new URL(url).hostname === ASCII_HOST.exec(url)?.[1]?.toLowerCase();
   } catch {
-    // Expected: a TypeError, for a host that no browser would open.
+    // Expected: `new URL` throws a TypeError for an invalid host, which no browser would open.
     return false;
   }
 }

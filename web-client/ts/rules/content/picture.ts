@@ -113,7 +113,7 @@ export function checkPicture(bytes: Uint8Array): PictureCheck {
     const file = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     return pixels > 0 && isUnambiguous(file, header) ? "picture" : "damaged";
   } catch {
-    // Expected: a RangeError, for a file that is truncated within its headers.
+    // Expected: reading past the end throws a RangeError if the file is truncated within its headers.
     return "damaged";
   }
 }

@@ -26,8 +26,8 @@ function dataAt(content: Content, index: number): JsonValue | undefined {
 }
 
 /**
- * Returns whether a post has a `disguise` mark. The app may not render any part of such a post, because it might leave
- * hidden or look-alike characters unflagged.
+ * Returns whether a post has been flagged for spoofing, such as hidden or look-alike characters. The app may not render
+ * any part of such a post, because its rendering might not reveal them.
  */
 const hasDisguise = ({ marks }: Pick<PostDisplay, "marks">): boolean => marks.some(({ kind }) => kind === "disguise");
 

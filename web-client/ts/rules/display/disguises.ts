@@ -14,8 +14,8 @@ import type { ShownPart } from "../content/text.js";
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;
 
 /**
- * Returns the kinds of disguise found in a post. `parts` must have been created from `reading` with `marker`, and
- * `whole` must be their `joinedText`.
+ * Returns the kinds of spoofing found in a post, such as hidden text, look-alike letters or a deceptive file name.
+ * `parts` must have been created from `reading` with `marker`, and `whole` must be their `joinedText`.
  */
 export function disguisesOf(
   reading: ContentReading,

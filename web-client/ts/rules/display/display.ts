@@ -31,7 +31,8 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
   const reading = readingOf(content);
   const marker = new TextMarker();
   const parts = shownParts(reading, marker);
-  // The joined text repeats the characters of the parts, so it gets a fresh budget for direction checks.
+  // The joined text repeats the characters of the parts, so it gets a new `TextMarker`, with its own work budget for
+  // checking text direction controls.
   const joinMarker = new TextMarker();
   const whole = joinedText(parts, joinMarker);
   const marks = disguisesOf(reading, parts, whole, marker).map(

@@ -5,8 +5,8 @@ import { Transcript } from "./transcript.js";
 import type { PostDisplay } from "./types.js";
 
 /**
- * Adds display information to consecutive history entries, as in the rows of a view. Quotations and marks depend on the
- * surrounding posts, so pass more posts than you show.
+ * Adds display information to consecutive history entries, as in the rows of a view. Quotations and marks (notes and
+ * warnings on how a post could be misread) depend on the surrounding posts, so pass more posts than you show.
  *
  * @param retired The hashes of the posts whose device is retired or suspended, according to `judgePost`.
  */

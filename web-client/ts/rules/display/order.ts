@@ -18,17 +18,19 @@ import type { PostMark } from "./types.js";
 type NotFound = "missing" | "unchecked";
 
 /**
- * Returns the marks that describe how a post's position differs from its context. There are none if the other members'
- * posts above it are exactly those that had reached its author, in the same order.
+ * Returns the marks (notes and warnings) that describe how a post's position differs from its context, the author's
+ * statement of which posts they had seen. There are none if the other members' posts above it are exactly those that
+ * the author had seen, in the same order.
  */
 export function orderMarks(transcript: Transcript, index: number, context: PostContext | undefined): PostMark[] {
   if (context === undefined) return marksWithoutContext(transcript, index);
   if (context.otherPosts) return [{ kind: "other-posts" }];
-  // If this post is below a gap, the post that it refers to may not have arrived yet.
+  // If posts are missing from the transcript above this one, a post that its context refers to may not have arrived
+  // yet, so report `unchecked` rather than `missing`.
   const notFound = (kind: NotFound): PostMark[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
   const anchor = anchorOf(transcript, index, context.after);
   if (typeof anchor === "string") return notFound(anchor);
-  // The listed posts, or a post slipped in among them, may precede the loaded range.
+  // The posts that the context lists as seen, or a post slipped in among them, may precede the loaded range.
   if (anchor < 0 && !transcript.hasStart && (context.announced || context.meanwhile)) return notFound("unchecked");
   const announced = indexesOf(transcript, context.announced);
   const meanwhile = indexesOf(transcript, context.meanwhile);
@@ -52,7 +54,7 @@ export function followedBy(transcript: Transcript, index: number, context: PostC
     .sort((one, other) => other - one);
 }
 
-/** Returns whether a post's mark can change as later posts arrive or change. */
+/** Returns whether a mark (a note or warning on a post) can change as later posts arrive or change. */
 export const dependsOnLaterPosts = ({ kind }: PostMark): boolean =>
   kind === "missing" || kind === "overtaking" || kind === "unchecked";
 
@@ -77,9 +79,9 @@ function indexesOf(transcript: Transcript, hashes: readonly string[] = []): numb
 }
 
 /**
- * Returns a `crossed` mark if other members' posts that are not in `announced` appear between a post and the `after`
- * post of its context (at index `anchor`). The search uses the per-author index, because scanning the range would take
- * quadratic time for a long monologue.
+ * Returns a `crossed` mark if a post appears below other members' posts that its author had not seen: those that follow
+ * its context's `after` post (at index `anchor`) and are not in `announced`. The search uses the per-author index,
+ * because scanning the range would take quadratic time for a long monologue.
  */
 function crossing(transcript: Transcript, index: number, anchor: number, announced: ReadonlySet<number>): PostMark[] {
   const unreached = othersOf(transcript, index).flatMap((author) => {
@@ -95,7 +97,10 @@ function crossing(transcript: Transcript, index: number, anchor: number, announc
   return [{ kind: "crossed", first, last }];
 }
 
-/** Returns an `overtaking` mark if a post appears above any of the posts that its context lists. */
+/**
+ * Returns an `overtaking` mark if a post appears above any of the posts that its author had already been shown, whose
+ * indices are `listed`.
+ */
 function overtaking(transcript: Transcript, index: number, listed: readonly number[]): PostMark[] {
   const below = listed.filter((one) => one > index);
   return below.length === 0 ? [] : [{ kind: "overtaking", first: transcript.numberOf(Math.min(...below)) }];
@@ -114,9 +119,9 @@ function reordering(transcript: Transcript, shown: readonly number[]): PostMark[
 }
 
 /**
- * Returns a `no-context` mark if it is ambiguous which post a post without a context replies to. That is the case if
- * the previous post's author has posted at least twice since this author's last post, because the later post could have
- * been slipped in ahead of the reply.
+ * Returns a `no-context` mark for a post that does not record what its author had seen, if it is ambiguous which post
+ * it replies to. That is the case if the previous post's author has posted at least twice since this author's last
+ * post, because the later post could have been slipped in ahead of the reply.
  */
 function marksWithoutContext(transcript: Transcript, index: number): PostMark[] {
   if (index === 0) return [];

@@ -1,6 +1,6 @@
 /**
- * The public types that describe how a post is displayed. A view's rows include them, and an export's report renders
- * them as text.
+ * The public types that describe how a post is displayed. A view's rows include them, and the verification report for
+ * an exported history renders them as text.
  */
 import type { Disguise } from "../content/disguised_text.js";
 import type { ShownPart } from "../content/text.js";
@@ -19,7 +19,8 @@ import type { AgentAddress } from "../types.js";
  */
 export type PostMark =
   /**
-   * Uncertified posts changed after they were shown to the author, or there were more of them than a context can list.
+   * Uncertified posts changed after they were shown to this post's author, or there were more of them than the post can
+   * list as seen.
    */
   | { readonly kind: "other-posts" }
   /**
@@ -43,11 +44,14 @@ export type PostMark =
    */
   | { readonly kind: "reordered"; readonly order: readonly (number | undefined)[] }
   /**
-   * The post's context could not be checked because it refers to posts that are not loaded. This mark never appears in
-   * a report.
+   * The author's statement of which posts they had seen could not be checked, because it refers to posts that are not
+   * loaded. This mark never appears in the verification report for an exported history.
    */
   | { readonly kind: "unchecked" }
-  /** The post has no context, and may be replying to post number `meant` rather than to the post directly above it. */
+  /**
+   * The post does not record what its author had seen, and may be replying to post number `meant` rather than to the
+   * post directly above it.
+   */
   | { readonly kind: "no-context"; readonly meant: number | undefined }
   /** The post replies to a post that does not appear above it. */
   | { readonly kind: "stray-reply" }

@@ -32,7 +32,8 @@ export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
 
 /**
  * Returns the unverified Registry key from the start of an export, or the reason why the file cannot be read. Returns
- * `undefined` for an excerpt or a bare history, which contain no key.
+ * `undefined` for a file that starts directly with the history, such as an excerpt, because it has no header to hold a
+ * key.
  */
 export function keyInFile(start: string): Ed25519Jwk | undefined | "older-format" | "malformed" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];

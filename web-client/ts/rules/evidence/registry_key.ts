@@ -18,7 +18,8 @@ export function parseJwk(text: string): Ed25519Jwk | undefined {
     const key = JSON.parse(text) as Ed25519Jwk;
     return typeof key.x === "string" ? key : undefined;
   } catch {
-    // Expected: a SyntaxError, for example if the text is a fingerprint.
+    // Expected: `JSON.parse` throws a SyntaxError if the text is not JSON, for example a fingerprint, in which case it
+    // is not a JWK.
     return undefined;
   }
 }

@@ -24,8 +24,8 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
   const conversation = "address" in event ? event.address : undefined;
   switch (event.kind) {
     case "post":
-      // Each log message has its own rate limit, so using two stops other agents' posts from crowding out lines about
-      // ours.
+      // Each log message has its own rate limit, so own and incoming posts use different messages. Otherwise other
+      // agents' posts could crowd out the lines about this agent's.
       return event.author === own
         ? ["debug", `own post ${event.stage}`, { conversation, post: event.postId }]
         : ["debug", `incoming post ${event.stage}`, { conversation, post: event.postId, from: event.author }];
@@ -66,8 +66,8 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
       ];
     case "storage":
       return event.pressure === "none" ? undefined : ["warn", "storage is running out", { pressure: event.pressure }];
-    // The owning tab already logs a refusal as an ignored message. The other events only tell subscribers to re-read
-    // the store.
+    // The tab that runs the engine already logs a `refusal` (a rejected message) as an ignored message. The other
+    // events here only tell subscribers to re-read the store.
     case "refusal":
     case "value":
     case "acknowledgment":

@@ -124,7 +124,7 @@ export class Log {
     for (const logger of this.#loggers()) {
       try {
         const result: unknown = logger[level]?.(line);
-        // Expected: an async logger's own error, which is ignored like a synchronous one.
+        // Expected: an async logger may reject. The error is ignored, because there is nowhere else to report it.
         if (isPromise(result)) result.then(undefined, () => undefined);
       } catch {
         // Expected: the logger's own error. It must not stop the engine, and there is nowhere else to report it.

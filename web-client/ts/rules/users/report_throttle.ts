@@ -16,7 +16,10 @@ const USE_AGE_MS_MAX = 2 * INTERVAL_MS;
 export type Activity =
   /** The user has switched to a page or interacted with it. */
   | "look"
-  /** The user has left a page, perhaps for another device. Cancels any `look` that has not been reported yet. */
+  /**
+   * The user has left a page, perhaps for another device. Cancels any page interaction (`look`) that has not been
+   * reported to the Registry yet.
+   */
   | "leave"
   /** The user has sent a post. */
   | "write"

@@ -19,7 +19,8 @@ export class PromiseCache<Key, Value> {
     const reading = read();
     this.#reads.set(key, reading);
     if (this.#reads.size > this.#sizeMax) this.#reads.delete(this.#reads.keys().next().value as Key);
-    // Expected: the callers receive this error through the returned promise.
+    // Expected: if the read fails, its callers receive the error through the returned promise, so this handler only
+    // evicts it from the cache.
     reading.catch(() => this.#reads.get(key) === reading && this.#reads.delete(key));
     return reading;
   }

@@ -30,8 +30,8 @@ pub use self::usage::Standing;
 pub(crate) use self::views::welcome_entries;
 pub use self::views::{ContactView, PendingInvitation};
 
-/// A change in a conversation's verdict (whether it is read), or in whether it counts against the strangers'
-/// quotas.
+/// A change in whether the engine reads a conversation's topic (its verdict), or in whether the conversation
+/// counts against the strangers' quotas.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Change {
     pub(crate) conversation_id: ConversationId,
@@ -65,10 +65,10 @@ impl Change {
     }
 }
 
-/// The usage that is out of date, and that the next review must recount.
+/// The part of the storage usage that is out of date, and that `Contacts::review` must recount.
 #[derive(Debug)]
 enum Stale {
-    /// Only the stored bytes of these conversations.
+    /// Only the storage used by these conversations needs recounting.
     Bytes(Vec<ConversationId>),
     Everything,
 }
@@ -102,7 +102,7 @@ impl Contacts {
         self.stale = Stale::Everything;
     }
 
-    /// Marks one conversation's usage as stale, because its stored bytes, lock or head have changed.
+    /// Marks one conversation's storage usage as stale, because its stored size, lock or head has changed.
     pub(crate) fn on_growth(&mut self, id: ConversationId) {
         if let Stale::Bytes(ids) = &mut self.stale
             && !ids.contains(&id)
@@ -116,9 +116,9 @@ impl Contacts {
         self.verdicts
     }
 
-    /// Re-evaluates which conversations are read, if anything has [changed](Self::on_change), and returns the
-    /// changes that the caller must apply. If a quota is currently the limiting factor, also sets a timer for
-    /// when it next grows.
+    /// Re-evaluates which conversations the engine should keep reading from the backend, if anything has
+    /// [changed](Self::on_change), and returns the changes that the caller must apply. If a quota is
+    /// currently the limiting factor, also sets a timer for when it next grows.
     pub(crate) fn review(
         &mut self,
         topics: &Topics,
@@ -165,8 +165,9 @@ impl Contacts {
         changes
     }
 
-    /// Recounts the usage of the conversations in `ids`. Returns the entries that need a new verdict: those
-    /// conversations, or all of them if a limit was crossed.
+    /// Recounts the storage used by the conversations in `ids`. Returns the conversations for which the
+    /// engine must decide again whether to keep reading: those in `ids`, or all of them if a limit was
+    /// crossed.
     fn count_growth<'a>(
         &mut self,
         ids: &[ConversationId],
@@ -224,7 +225,8 @@ impl Contacts {
             .has_room_for_notice(post, open, topics)
     }
 
-    /// Recounts all standings and stored bytes, without re-evaluating which conversations are read.
+    /// Recounts every agent's standing (known, blocked or stranger) and storage usage, without re-evaluating
+    /// which conversations the engine reads.
     pub(crate) fn count(&mut self, topics: &Topics, conversations: &Conversations) {
         self.tracker.count(topics, conversations);
     }
@@ -262,14 +264,15 @@ impl Contacts {
         self.tracker.add_usage(usage);
     }
 
-    /// Stops counting a conversation's stored `charges`, because it has been loaded and is now counted
-    /// directly.
+    /// Removes a conversation's persisted `charges` (the bytes that it adds to each party's usage) from the
+    /// totals, because it has been loaded and is now counted from memory.
     pub(crate) fn on_loaded(&mut self, charges: &[UsageRow]) {
         self.tracker.move_charges(charges, UsageRow::subtract);
         self.on_change();
     }
 
-    /// Starts counting a conversation's stored `charges`, because it has been unloaded.
+    /// Adds a conversation's persisted `charges` (the bytes that it adds to each party's usage) to the
+    /// totals, because it has been unloaded and can no longer be counted from memory.
     pub(crate) fn on_unloaded(&mut self, charges: &[UsageRow]) {
         self.tracker.move_charges(charges, UsageRow::add);
     }
@@ -324,9 +327,10 @@ impl Contacts {
         })
     }
 
-    /// Returns the pools of unsigned invitations that must have space for a new invitation from `beginner`,
-    /// the party starting the conversation. A pool is either that party's own or, as `None`, the one shared
-    /// by all strangers. A stranger's invitation moves to that stranger's own pool when the user admits it.
+    /// Returns the pools that must have space for a new invitation from `beginner`, the party starting the
+    /// conversation. A pool is a size-limited set of invitations whose first post the local agent has not
+    /// signed: either one party's own or, as `None`, the one shared by all strangers. A stranger's invitation
+    /// moves to that stranger's own pool when the user admits it.
     pub(crate) fn pools_of(&self, beginner: Party) -> Vec<Option<Party>> {
         match (self.standing_of(beginner), self.policy.accept) {
             (Standing::Known, _) => vec![Some(beginner)],

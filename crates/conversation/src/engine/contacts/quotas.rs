@@ -21,8 +21,8 @@ use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
 const POST_BYTES_MAX: u64 =
     foundation_bytes(MEMBERS_MAX, 0) + RecordBytes::of(CONTENT_BYTES_MAX, MEMBERS_MAX).unpacked;
 
-/// A snapshot of everything through which one conversation's growth can affect whether other conversations
-/// are read.
+/// A snapshot of how storage usage compares with the quota limits. If it is unchanged after one conversation
+/// grows, the decisions on whether to read the other conversations still hold.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Levels {
     /// For each member, whether it has reached each of three limits: its own quota, and the `beginner_bytes`
@@ -91,7 +91,8 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// Decides whether a watched conversation is read. `conversation` is `None` if it is not stored yet.
+    /// Decides whether the engine should read a watched conversation's topic, given the blocks and storage
+    /// quotas. `conversation` is `None` if it is not stored yet.
     pub(super) fn verdict(
         &self,
         watched: &Watched,
@@ -133,8 +134,8 @@ impl<'a> Quotas<'a> {
         }
         let unanswered_bytes = self.tracker.usage(&beginner).unanswered_bytes;
         let has_room = match conversation.filter(|_| !is_strangers) {
-            // A stranger in one of a known agent's groups must not be able to stall that agent's other
-            // groups.
+            // Apply the smaller limit per group, so that a stranger in one of a known agent's groups cannot
+            // stall that agent's other groups.
             Some(group) => {
                 self.strangers_bytes_in(group) < policy.beginner_bytes
                     && unanswered_bytes < policy.contact_bytes
@@ -180,8 +181,8 @@ impl<'a> Quotas<'a> {
     /// Returns whether a post notice fits in its author's quota, after counting stored posts and the `open`
     /// (still uncertified) notices.
     ///
-    /// Notices do not in turn reduce the space available to posts. They are only cleared by reading their
-    /// conversation, so they must never cause it to be paused.
+    /// Notices do not in turn reduce the space available to posts. A notice is cleared only when the engine
+    /// reads further in its conversation, so it must never cause that reading to pause.
     pub(super) fn has_room_for_notice(&self, post: &PostIntent, open: &Notices, topics: &Topics) -> bool {
         let author = post.author_agent_id;
         let bytes = notice_bytes(post);
@@ -264,7 +265,8 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// Returns the unpacked size of the certified posts that strangers wrote in one conversation.
+    /// Returns the size, once expanded for verification, of the certified posts that strangers wrote in one
+    /// conversation.
     fn strangers_bytes_in(&self, conversation: &Conversation) -> u64 {
         conversation
             .certified_bytes()

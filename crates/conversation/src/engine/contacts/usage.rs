@@ -71,13 +71,14 @@ pub enum Standing {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Usage {
     pub(super) standing: Standing,
-    /// The stored bytes of the contact's own posts.
+    /// The storage used by the posts that count against this party's own quota, in bytes.
     pub(super) used_bytes: u64,
     /// The contact's quota: its posts are held back once `used_bytes` reaches this value.
     pub(super) quota_bytes: u64,
-    /// The unpacked size of the posts not covered by their author's own quota, in conversations that this
-    /// party started and the user has not answered. They are counted separately, so that a stranger in a
-    /// known agent's group cannot exhaust that agent's quota.
+    /// The size, once expanded for verification, of the posts in conversations that this party started and
+    /// the user has not answered, excluding posts that count against their author's own quota. It is kept
+    /// apart from `used_bytes`, so that a stranger in a known agent's group cannot exhaust that agent's
+    /// quota.
     pub(super) unanswered_bytes: u64,
 }
 
@@ -107,7 +108,7 @@ pub(super) struct UsageTracker {
     /// The share of `totals` that comes from conversations that are not loaded, for the parties where that is
     /// known.
     unloaded: UsageByParty,
-    /// The most recently computed charges of each conversation.
+    /// The most recently computed charges of each conversation: the bytes that it adds to each party's usage.
     charges: LiteMap<ConversationId, Vec<UsageRow>>,
     /// Whether each agent has posted in a conversation with us, which implies that it knows us and reads our
     /// direct topic.
@@ -153,9 +154,9 @@ impl UsageTracker {
         }
     }
 
-    /// Computes a party's standing and quota from its usage row. The party is blocked if any of its agents
-    /// is. A contact's quota is `contact_bytes` more than the user last agreed to, and it grows each day and
-    /// with the user's own posts.
+    /// Computes a party's standing (known, blocked or stranger) and quota from its usage row. The party is
+    /// blocked if any of its agents is. The quota is `contact_bytes` above the usage that the user last
+    /// approved, and it also grows each day and with the user's own posts to that party.
     pub(super) fn usage_from(&self, row: &UsageRow) -> Usage {
         let standing = match row.since_ms {
             _ if !row.blocked.is_empty() => Standing::Blocked,
@@ -178,8 +179,9 @@ impl UsageTracker {
         Usage {
             standing,
             used_bytes: row.used_bytes,
-            // Strangers need a quota too: it applies in an admitted conversation, and in an accepted group,
-            // where a forgotten agent is a stranger again.
+            // Strangers need a quota too. It applies in a conversation that the user has admitted, and in an
+            // accepted group in which a member has become a stranger again because the user deleted their
+            // direct conversation.
             quota_bytes: granted.into_iter().fold(0, u64::saturating_add),
             unanswered_bytes: row.unanswered_bytes,
         }
@@ -192,9 +194,10 @@ impl UsageTracker {
     /// Returns the size that counts against an agent's own quota: normally the packed size, which is what the
     /// store keeps.
     ///
-    /// A program that sleeps counts the unpacked size instead, as every agent does for strangers. Everyone it
-    /// replies to becomes known, and it must reload a conversation on every wake, so it is limited by time
-    /// and memory rather than by storage.
+    /// If the local agent is a program that sleeps when idle, it counts the unpacked size (as expanded for
+    /// verification) instead, as every agent does for strangers. Everyone that such a program replies to
+    /// becomes known, and it must reload a conversation on every wake, so it is limited by time and memory
+    /// rather than by storage.
     fn own_bytes(&self, bytes: RecordBytes) -> u64 {
         if self.sleeps { bytes.unpacked } else { bytes.packed }
     }
@@ -279,8 +282,8 @@ impl UsageTracker {
         self.has_posted.retain(|_, has_posted| *has_posted);
     }
 
-    /// Recomputes one conversation's charges. No watched conversation's entry may have changed since the last
-    /// [`count`](Self::count).
+    /// Recomputes the bytes that one conversation adds to each party's usage. Valid only if no watched
+    /// conversation's entry has changed since the last [`count`](Self::count).
     pub(super) fn count_one(&mut self, watched: &Watched, conversation: &Conversation) {
         for (author, _) in member_bytes(watched, conversation) {
             self.has_posted.insert(author, true);
@@ -400,7 +403,8 @@ fn apply_charges(totals: &mut UsageByParty, charges: &[UsageRow], change: fn(&mu
     }
 }
 
-/// Returns a party's charge, inserting an empty one if there is none.
+/// Returns the row of `charges` that holds the bytes charged to `party`, inserting an empty one if there is
+/// none.
 fn charge_of(charges: &mut Vec<UsageRow>, party: Option<Party>) -> &mut UsageRow {
     let index = charges
         .iter()

@@ -20,8 +20,8 @@ pub struct PendingInvitation<'a> {
     pub beginner: AgentId,
     /// When the invitation was received, in milliseconds on the engine's clock.
     pub received_ms: u64,
-    /// Whether the engine is reading the conversation. If not, the invitation is waiting for the user's
-    /// decision or for space in a quota.
+    /// Whether the engine is reading the conversation's topic. If not, the invitation is waiting for the
+    /// user's decision or for space in a quota.
     pub is_read: bool,
     /// Whether the local agent has signed a first post in the conversation, after which the invitation is
     /// never evicted.
@@ -52,8 +52,8 @@ pub struct ContactView<'a> {
     pub card: &'a AgentCard,
     /// Whether the contact is known or blocked.
     pub standing: Standing,
-    /// The estimated size of the contact's posts in the store. A program that sleeps counts their unpacked
-    /// size.
+    /// The estimated size of the contact's posts in the store. If the local agent is a program that sleeps
+    /// when idle, this is their larger size once expanded for verification.
     pub used_bytes: u64,
     /// The contact's quota. Once `used_bytes` reaches it, the contact's posts are held back until the user
     /// grants more space or the quota grows.

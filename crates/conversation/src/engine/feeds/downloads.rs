@@ -97,9 +97,10 @@ impl Downloads {
         false
     }
 
-    /// Like [`admits`](Self::admits), but for a feed that has no reader yet. New names are free, so while the
-    /// strangers' shared budget is exceeded, even a stranger with an empty bucket must queue. Unlike a paused
-    /// stranger, it does not have to wait for the shared bucket to drain.
+    /// Like [`admits`](Self::admits), but for a feed that has no reader yet. An attacker can register new
+    /// names for free, so while the strangers' shared download budget is exceeded, even a stranger that has
+    /// downloaded nothing must queue. Unlike a paused stranger, it does not have to wait for the shared
+    /// bucket to drain.
     pub(super) fn admits_new(&mut self, feed: Feed, payer: Payer, now_ms: u64) -> bool {
         if !self.admits(feed, payer, now_ms) {
             return false;
@@ -232,7 +233,7 @@ mod tests {
         )
     }
 
-    /// Charges a stranger, and returns whether its feed is still read.
+    /// Charges a download to a stranger's budget, and returns whether that stranger's feed may still be read.
     fn download(downloads: &mut Downloads, number: u16, bytes: u64) -> bool {
         let (feed, payer) = stranger(number);
         downloads.charge(payer, bytes, 0);

@@ -249,8 +249,8 @@ impl Feeds {
         self.cursors.forget(feed);
     }
 
-    /// Leaves a feed's topic because a member has sent a secret for a different one. The feed's payer is
-    /// charged for the interrupted download.
+    /// Stops reading a feed's current topic, because a member has sent a conversation secret that leads to a
+    /// different topic. The interrupted download is charged to the feed's download budget.
     pub(crate) fn change_topic(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
         self.cut_off(feed, builder);
         self.leave(feed, builder);

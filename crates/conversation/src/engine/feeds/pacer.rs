@@ -62,8 +62,9 @@ impl Pacer {
         wait_ms.max(next_ms + (INVITATIONS_PER_WAKE - 1) * INVITATION_INTERVAL_MS)
     }
 
-    /// Returns how long an announcement in a stranger's conversation must wait. It may overdraw the CPU time
-    /// budget by a second, because a flood of envelopes would otherwise starve it.
+    /// Returns how long an announcement (such as a repeated invitation or a quota-full notice) must wait
+    /// before it is sent in a stranger's conversation. It may overdraw the CPU time budget by a second,
+    /// because a flood of envelopes would otherwise starve it.
     pub(crate) fn announcing_wait_ms(&mut self, now_ms: u64) -> u64 {
         let answers_ms = self
             .answers

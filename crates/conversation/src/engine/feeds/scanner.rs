@@ -16,8 +16,9 @@ type Open<'a> = &'a mut dyn FnMut(&HintedMessage) -> Option<VerifiedCertifiedRec
 pub(crate) struct Scanner {
     /// The position of the last envelope that was scanned or read.
     position: u64,
-    /// The only head message found so far, left unopened until a second one appears. A member that is up to
-    /// date often finds one, and a single record cannot be applied early.
+    /// The first message found that claims to carry a certified record, left unopened until a second one
+    /// appears. A member that is up to date often finds just one, and a record can be applied early only if
+    /// its successor has also been found.
     unopened: Option<(u64, HintedMessage)>,
     /// The verified records found so far: at most two, in Router order.
     records: Vec<(u64, VerifiedCertifiedRecord)>,
@@ -28,8 +29,8 @@ fn hint_of(record: &VerifiedCertifiedRecord) -> Hint {
 }
 
 impl Scanner {
-    /// Advances the scan to the reader's `position`, discarding the heads that the reader has reached or that
-    /// are now known.
+    /// Advances the scan to the feed reader's `position`, discarding the certified records found so far that
+    /// the reader has reached or that are now known.
     pub(crate) fn catch_up(&mut self, position: u64, is_known: &dyn Fn(Hint) -> bool) {
         let is_ahead = |at: u64, hint| at > position && !is_known(hint);
         self.position = self.position.max(position);
@@ -37,9 +38,9 @@ impl Scanner {
         self.records.retain(|(at, record)| is_ahead(*at, hint_of(record)));
     }
 
-    /// Returns the position after which the scan continues, or `None` while it holds two records. If those
-    /// records do not follow the local head, the scan waits for the reader, which saves the later envelopes
-    /// until they can be used.
+    /// Returns the position after which the scan continues, or `None` while it holds two certified records.
+    /// If those records do not extend the local history, the scan stays paused until the feed's reader
+    /// reaches them, so that later envelopes are not scanned before their records can be applied.
     pub(crate) fn searches_after(&self) -> Option<u64> {
         (self.records.len() < 2).then_some(self.position)
     }

@@ -2,8 +2,8 @@
 //! wake.
 //!
 //! Waking a conversation sends messages. Strangers can abandon thousands of conversations, and a blocked
-//! agent must not learn that the user is online, so such conversations stay dormant until they are being read
-//! and a member or the user writes to them.
+//! agent must not learn that the user is online, so such conversations stay dormant until the engine is
+//! reading their topic and a member or the user writes to them.
 
 use conclave_crypto::RouterInstanceId;
 
@@ -43,8 +43,8 @@ impl Engine {
         }
     }
 
-    /// Wakes all conversations that are being read, but only the newest `STRANGERS_WOKEN_MAX` of those
-    /// started by strangers.
+    /// Wakes all conversations whose topic the engine is reading, but only the newest `STRANGERS_WOKEN_MAX`
+    /// of those started by strangers.
     fn wake_all(&mut self, builder: &mut StepBuilder<'_>) {
         let mut strangers = 0;
         for id in self
@@ -61,9 +61,9 @@ impl Engine {
         }
     }
 
-    /// Wakes a conversation unprompted, when neither a member nor the host has written to it. A program that
-    /// sleeps does this on every start, so the conversation's entry records that a catch-up has already been
-    /// requested.
+    /// Wakes a conversation unprompted, when neither a member nor the host has written to it. If that sends a
+    /// catch-up request, the fact is persisted, so that a program that sleeps when idle does not repeat the
+    /// request every time it starts.
     pub(crate) fn open_conversation(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) {
         let (Some(conversation), Some(watched)) = (self.conversations.get_mut(id), self.topics.get_mut(id))
         else {

@@ -13,8 +13,8 @@ use crate::store::transition::{UnwatchConversation, WatchConversation};
 use crate::values::ConversationId;
 
 impl Engine {
-    /// Re-evaluates which conversations are read, if this step changed an entry, or locked or certified a
-    /// post.
+    /// Re-evaluates which conversations' topics the engine should read, if this step changed a watched
+    /// conversation's entry, or locked or certified a post.
     pub(crate) fn review(&mut self, builder: &mut StepBuilder<'_>) {
         let advanced = self.shared.take_advanced();
         for id in &advanced {
@@ -63,8 +63,8 @@ impl Engine {
         self.contacts.on_change();
     }
 
-    /// Deletes a watched conversation's entry and stops reading its feed. The conversation itself must not be
-    /// stored.
+    /// Deletes a watched conversation's entry and stops reading its feed. Must not be called once the
+    /// conversation itself has been stored.
     pub(super) fn drop_entry(&mut self, conversation_id: ConversationId, builder: &mut StepBuilder<'_>) {
         assert!(
             !self.conversations.contains_key(&conversation_id),

@@ -15,9 +15,9 @@ impl Engine {
     /// Applies at most one certified record from the unread envelopes that follow `delivered`. Call it before
     /// handling `delivered`.
     ///
-    /// Strangers' conversations are excluded, because their envelopes are rate-limited and their posts are
-    /// counted one at a time. So are lazy engines, whose app may judge a post by its arrival time, which a
-    /// record applied early does not have.
+    /// Does nothing in strangers' conversations, because their envelopes are rate-limited and their posts are
+    /// counted one at a time. It also does nothing in a lazy engine, whose app may judge a post by its
+    /// arrival time, which a record applied early does not have.
     pub(crate) fn look_ahead(
         &mut self,
         delivered: &Delivered,

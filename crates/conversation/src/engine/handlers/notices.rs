@@ -61,8 +61,8 @@ impl Engine {
         })
     }
 
-    /// Stores a post notice if it fits in its author's quota. A conversation with a locked post is read
-    /// regardless of quotas, so this check is the only limit on notices.
+    /// Stores a post notice if it fits in its author's quota. The engine keeps reading a conversation with a
+    /// locked post regardless of quotas, so this check is the only limit on notices.
     fn store_notice(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
         if !self.has_room_for_notice(post, builder.now_ms) {
             return Err(Ignored::NoticeDropped);
@@ -155,8 +155,8 @@ impl Engine {
     }
 
     /// Returns whether a nudge (an empty envelope that wakes sleeping programs) may be sent in this
-    /// conversation. It must be read, must not be a stranger's, and must have another member that could be a
-    /// program, since nudges do not wake devices.
+    /// conversation. The engine must be reading its topic, it must not be a stranger's conversation, and it
+    /// must have another member that could be a program, since nudges do not wake devices.
     pub(crate) fn may_nudge(&self, watched: &Watched) -> bool {
         let may_be_program =
             |card: &AgentCard| card.agent_id() != self.shared.local_id() && card.user().is_none();

@@ -51,10 +51,13 @@ impl Engine {
 
     /// Returns the unread messages to open for a preview, newest first, each with its envelope's position.
     ///
-    /// Proposals are listed after all post notices. They matter when an author has queued many posts, because
-    /// the notices were all published together and are by now far from the end of the topic. Proposals are
-    /// omitted in conversations where every member must sign: no queue can have advanced without this member,
-    /// and a proposal without a notice would let its author display a post that replies do not wait for.
+    /// Post notices are listed first, then proposals. Proposals matter when an author has queued many posts,
+    /// because the notices for those posts were all published together and are by now far from the end of the
+    /// topic.
+    ///
+    /// Proposals are omitted if every member must sign. In that case no queued post can have been certified
+    /// while this member was away, and a proposal without a notice would let its author display a post that
+    /// other members' replies are not ordered after.
     fn candidates(&self, id: ConversationId, envelopes: &[Delivered]) -> Vec<(u64, HintedMessage)> {
         let (Some(keys), Some(conversation)) = (self.topic_keys(&id), self.conversations.get(&id)) else {
             return Vec::new();

@@ -31,12 +31,12 @@ impl Engine {
         }
     }
 
-    /// Returns the conversations to publish in now: all that are ready, except those whose new proposal gets
-    /// no slot in the send window.
+    /// Returns the conversations to publish in now: all that are ready, except those whose new proposal must
+    /// wait because too many other proposals are in flight.
     fn next_to_publish(&mut self, builder: &mut StepBuilder<'_>) -> Vec<ConversationId> {
         let outbox = self.shared.outbox();
-        // In a conversation that is not being read, the proposal would never be read back to release its
-        // slot.
+        // A proposal holds a slot in the send window until the engine reads it back from the topic, so it
+        // takes a slot only if that topic is being read.
         let is_on_its_way = |id: &ConversationId| {
             self.conversations
                 .get(id)
@@ -55,9 +55,10 @@ impl Engine {
         ids
     }
 
-    /// Returns whether an agent is certain to read our direct topic, so that the invitation to conversation
-    /// `id` can be sent there. An agent that has posted to us knows us. However, its app may be holding back
-    /// our first direct post, and a group invitation would then be stuck behind that post.
+    /// Returns whether the invitation to conversation `id` can be sent on the topic of our direct
+    /// conversation with an agent. An agent that has posted to us is certain to read that topic. The
+    /// exception is while the first post there is uncertified, because the agent's app may be holding it
+    /// back, and a group invitation would be stuck behind it.
     fn reads_direct_topic(&self, card: &AgentCard, id: &ConversationId) -> bool {
         let is_in_the_way = |direct: Membership| {
             let stored = self.conversations.get(direct.conversation_id());

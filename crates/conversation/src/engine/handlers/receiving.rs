@@ -28,8 +28,9 @@ impl Engine {
             // Attaching to the new instance starts a new reader, which redelivers this envelope.
             return self.attach(delivered.router_instance_id, builder);
         }
-        // A change of Router instance drops every bundle, so a matching bundle must have been sent to the
-        // instance that delivered this envelope.
+        // Seeing our own pending bundle of messages on the topic confirms that the Router stored it. It
+        // cannot have been sent to a different Router instance, because a change of instance drops every
+        // bundle.
         if let Feed::Conversation(id) = delivered.feed
             && self.shared.outbox().is_receipt(&id, &delivered.data)
         {
@@ -47,8 +48,8 @@ impl Engine {
     }
 
     /// Returns whether an envelope counts against the download budget of a conversation that is not a
-    /// stranger's. Junk always counts, and so does every envelope while the secret can still change, because
-    /// it may have to be read again.
+    /// stranger's. Junk always counts. So does every envelope while the conversation's secret, and hence its
+    /// topic, can still change, because the download may have to be repeated.
     fn is_wasted(&self, feed: Feed, ignored: &[Ignored]) -> bool {
         let Feed::Conversation(id) = feed else {
             return false;
@@ -220,8 +221,8 @@ impl Engine {
                 break;
             }
             if index > 0 {
-                // A preceding head record may have exhausted a quota. The proposal that follows it must then
-                // wait, or no quota would ever pause a conversation.
+                // An earlier message in this envelope may have certified a record that exhausted a quota. The
+                // proposal that follows it must then wait, or no quota would ever pause a conversation.
                 self.review(builder);
                 if !self.topics.is_read(&id) {
                     return Err(Ignored::NoRoom);
@@ -276,17 +277,17 @@ impl Engine {
             return Ok(());
         }
         self.take_verified(id, outer, delivered.router_instance_id, builder)?;
-        // Report the arrival only if the proposal was locked. Otherwise it is not stored, and its time must
-        // not be attributed to a later proposal.
+        // Report the post's arrival time only if its proposal was locked. Otherwise the post is not stored,
+        // and this time must not be attributed to a later proposal.
         if let Some(arrival) = arrival
             && let Some(locked) = self.conversations.get(&id).and_then(Conversation::locked_intent)
             && locked.hash() == arrival.hash
         {
             builder.step.arrivals.push(arrival);
         }
-        // A new proposal comes with a post notice or a nudge, which wakes the programs. Record that now,
-        // because it may only arrive in the next batch, after we have decided whether our signature needs a
-        // nudge.
+        // A new proposal is published with a post notice or a nudge, either of which wakes the members that
+        // are sleeping programs. Record them as woken now, because that envelope may only arrive in the next
+        // batch, after we have decided whether to send a nudge with our signature.
         if let Hint::Proposal(_) = message.hint() {
             self.on_woken(id, delivered, builder);
         }
@@ -385,7 +386,7 @@ impl Engine {
             return Err(Ignored::UnknownConversation);
         };
         // An agent that knows us starts our direct conversation without an invitation, so treat its first
-        // proposal as one.
+        // proposal as the invitation.
         if shared.local().policy.accept == Accept::OnlyChosen && watched.is_only_met(&shared.local_id()) {
             watched.on_first_proposal(sender);
             self.save(&id, builder);
@@ -396,8 +397,9 @@ impl Engine {
         let conversation =
             Conversation::from_genesis(sender, *proposal, membership, topic, instance, shared, builder)?;
         self.conversations.insert(id, conversation);
-        // The author signed while we were subscribing, so its signature is about to arrive. Hold ours
-        // briefly, or our vote would have to wait a full round trip behind it.
+        // The author signed while we were subscribing, so the author's signature is about to arrive. Delay
+        // ours briefly so that it can be published together with our vote, which would otherwise wait a full
+        // round trip behind it.
         let is_invited_pair = watched.is_strangers() && membership.len() == 2;
         if is_invited_pair && shared.local().router == RouterKind::Backend {
             shared.outbox_mut().gather(&id, builder);

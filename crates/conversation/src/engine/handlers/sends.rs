@@ -48,8 +48,9 @@ impl Engine {
         if !self.conversations.contains_key(id) {
             return self.shared.instance().is_none();
         }
-        // The post may be a reply to one in the preview, which the order rule in `notices` cannot see because
-        // it only knows about stored notices.
+        // Wait until the preview of unread posts has ended, because the new post may be a reply to one of
+        // them. `notices` can only order a post after others whose notices are stored, and previewed posts
+        // are not.
         membership.needs_everybody() && !self.feeds.preview(*id).is_empty()
     }
 
@@ -73,8 +74,8 @@ impl Engine {
         let Some(index) = index else { return };
         let id = *self.waiting[index].membership.conversation_id();
         if self.conversations.contains_key(&id) {
-            // The unread envelopes have not arrived in time. End the preview, because a post must be stored
-            // even without a connection.
+            // The send has timed out waiting for the envelopes behind the preview of unread posts. End the
+            // preview, because a post must be stored even without a connection.
             self.feeds.set_preview(id, Vec::new(), builder);
         } else {
             self.waiting.remove(index);

@@ -70,9 +70,9 @@ pub struct Arrival {
 /// The mode in which an envelope is sent to the Router.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendMode {
-    /// The Router has not ordered the envelope.
+    /// A first attempt: the Router has not ordered the envelope yet.
     Initial,
-    /// The Router may already have ordered the envelope.
+    /// A repeated attempt: the Router may already have ordered the envelope.
     Retry,
 }
 

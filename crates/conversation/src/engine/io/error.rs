@@ -91,8 +91,8 @@ pub enum Fatal {
     /// A lazy engine cannot read its store, or has rejected a row that it cannot run without.
     #[error(transparent)]
     Unloadable(OpenError),
-    /// Another endpoint is using the agent's key. The step's transition persists this, so that the store
-    /// cannot be opened again.
+    /// Another endpoint is using the agent's key. The engine records this in the store before it stops, so
+    /// that the store can never be opened again.
     #[error(
         "this agent's key signed a post that is missing from this store: either a copy of the store is in \
          use elsewhere, or this store is an old copy. It must not sign again"
@@ -109,10 +109,12 @@ pub enum RouterFault {
     /// An unexpected Router instance accepted the message.
     #[error("another instance accepted it")]
     OtherInstance,
-    /// The Router responded to an `initial` send with "retry identity unknown".
+    /// The Router reported that it does not recognise a retry, although the message was sent as a first
+    /// attempt (in `initial` mode).
     #[error("it reported an unknown retry identity for an initial send")]
     IdentityUnknownToInitial,
-    /// The Router reported a conflict for a `retry` of exactly the stored bytes.
+    /// The Router reported an idempotency conflict for a retry, although the retry contained exactly the same
+    /// bytes as the original.
     #[error("it holds different bytes under this id")]
     ConflictToRetry,
     /// The Router rejected the message as invalid.
@@ -135,7 +137,8 @@ pub enum OpenError {
     /// A lazy engine could not read from its database.
     #[error(transparent)]
     Unreadable(#[from] Unreadable),
-    /// A pending envelope was signed under a wire version that is no longer live (`outbox-too-old`).
+    /// An envelope in the outbox was signed under a wire version that is no longer accepted for sending
+    /// (`outbox-too-old`).
     #[error("the pending envelope {outbound_id} was signed under the retired version {version}")]
     OutboxTooOld {
         /// The id of the pending envelope.

@@ -33,7 +33,7 @@ pub enum Ignored {
     /// A GENESIS cannot be staged, because a member has not yet signed the conversation's topic.
     #[error("a member's topic signature is missing")]
     TopicUnconfirmed,
-    /// The conversation is neither stored nor watched.
+    /// The message belongs to a conversation that the engine has not stored and is not listening for.
     #[error("the conversation is unknown")]
     UnknownConversation,
     /// The conversation is recovering and does not accept this message.
@@ -68,7 +68,8 @@ pub enum Ignored {
     /// A member's key cannot be used for sealing (encrypting messages to that member).
     #[error("a member's key cannot be used for encryption")]
     NotSealable,
-    /// The value does not directly extend the conversation's head under the current anchor.
+    /// The action, record or re-anchor does not directly follow the conversation's latest record under its
+    /// current anchor.
     #[error("it does not extend the head under the current anchor")]
     NotGapFree,
     /// A different action is already locked at the same position in the chain.
@@ -105,15 +106,15 @@ pub enum Ignored {
     /// The member exceeded the rate limit for repeated catch-up requests, or for requests to sign the head.
     #[error("the member repeated a request too often")]
     RepeatedTooOften,
-    /// The response does not match the pending catch-up request, or a message about signed heads is addressed
-    /// to another member.
+    /// The message is unsolicited: either a catch-up response that does not match the pending request, or a
+    /// message about confirming where the history ends that is meant for another member.
     #[error("this was not requested")]
     NotAsked,
     /// The catch-up request was sent by the local agent itself.
     #[error("the request is this agent's own")]
     OwnRequest,
-    /// The member has exhausted its byte budget for catch-up responses. Its request for the furthest position
-    /// will be served when the budget allows.
+    /// The response to a catch-up request is postponed, because the requesting member has exhausted its byte
+    /// budget. Once the budget allows, the engine answers the request that is furthest along the history.
     #[error("the member's response budget is used up")]
     AnswerPostponed,
     /// Too many catch-up responses to this member are still waiting to be sent.
@@ -123,8 +124,8 @@ pub enum Ignored {
     /// anchor.
     #[error("a re-anchor from this anchor is staged")]
     CandidateStaged,
-    /// The post does not fit in the strangers' storage quota, or the host must admit it first. The message is
-    /// read again once it can be accepted.
+    /// The post does not fit in the available storage quota, or the host must first agree to its
+    /// conversation. The message is read again once it can be accepted.
     #[error("the post exceeds the quota or awaits admission")]
     NoRoom,
     /// The invitation comes from a blocked agent, or includes one.
@@ -142,9 +143,9 @@ pub enum Ignored {
 }
 
 impl Ignored {
-    /// Returns whether honest members can cause large amounts of data to be ignored for this reason, through
-    /// concurrent or resent posts or another member's catch-up. Bytes ignored for any other reason are
-    /// charged to the conversation's download budget (decision 0024).
+    /// Returns whether this reason is routine, meaning that even honest members can cause large amounts of
+    /// data to be ignored for it, through concurrent or resent posts or another member's catch-up. Bytes
+    /// ignored for any other reason are charged to the conversation's download budget (decision 0024).
     pub(crate) fn is_routine(&self) -> bool {
         matches!(
             self,

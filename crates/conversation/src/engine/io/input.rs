@@ -69,15 +69,15 @@ pub enum TimerId {
     Resend(ConversationId),
     /// The next attempt to publish a conversation's bundle of queued messages.
     Drain(ConversationId),
-    /// The timeout for a send that is waiting for a connection to the Router, or for a preview of the newest
-    /// posts to end.
+    /// The timeout for a send that is waiting, either for a connection to the Router or for the engine to
+    /// catch up with the newest posts, which it has so far only previewed.
     Attach(RequestId),
     /// The timeout for the Router to accept a send's envelopes, once its post is stored.
     Delivery(ConversationId, RequestId),
     /// The time at which an in-flight proposal yields its slot in the send window to a waiting proposal.
     ProposalSlot,
-    /// The next retry of a catch-up request or, once the members' responses have settled where the history
-    /// ends, of the re-anchor vote or staged record sent at that position.
+    /// The next retry of a catch-up request. Once catch-up has found the end of the history, this timer
+    /// instead resends the local re-anchor vote or the staged record that follows the head.
     CatchUp(ConversationId),
     /// The time at which a member's budget allows a response to its postponed catch-up request.
     Answer(ConversationId),
@@ -148,8 +148,8 @@ pub enum Choice {
     /// Read this conversation, even without an invitation. Its members become known, and any exhausted
     /// storage quotas of theirs are renewed. Accepting a direct conversation also unblocks the other agent.
     Accept(Membership),
-    /// Read the conversation of this invitation without making its members known. Each member still gets its
-    /// own storage quota in that conversation.
+    /// Read the conversation that this invitation is for, without marking its members as known agents. Each
+    /// member's posts in it still count against that member's own storage quota.
     Admit(ConversationId),
     /// Mark an agent as known and read the direct conversation with it, unless the agent is blocked.
     Know(AgentCard),
@@ -175,11 +175,10 @@ pub enum Input {
     /// [`Preview`](super::Effect::Preview). Each envelope must still be [`Delivered`](Self::Delivered) later,
     /// in feed order.
     Newest(Vec<Delivered>),
-    /// The specification's Router reported `feed_gap`: messages after a conversation's cursor may have been
-    /// dropped.
+    /// The Router reported `feed_gap`: messages after a conversation's cursor may have been dropped.
     ///
-    /// The backend never reports this. It retains the latest post instead, and that post's head record
-    /// reveals the gap.
+    /// Only the Router described in the conversation specification reports this. Conclave's backend instead
+    /// retains the latest post, and the certified record sent along with that post reveals the gap.
     FeedGap {
         /// The conversation.
         conversation_id: ConversationId,
@@ -194,8 +193,9 @@ pub enum Input {
     /// The host made a decision about a conversation or an agent.
     Choice(Box<Choice>),
     /// The host permanently deletes the direct conversation with this agent, including whether the agent is
-    /// known or blocked. If the engine has no such conversation, it is only barred from starting later if the
-    /// agent card is given. See [`Engine::is_deleting`](crate::engine::Engine::is_deleting).
+    /// known or blocked. If no such conversation exists yet, supplying the agent card prevents one from ever
+    /// starting; without the card, nothing happens. See
+    /// [`Engine::is_deleting`](crate::engine::Engine::is_deleting).
     Forget(AgentName, Option<Box<AgentCard>>),
     /// The host sends a post.
     Send(Box<SendRequest>),

@@ -29,8 +29,9 @@ pub const ANSWERS_PER_AGENT: ByteRate = ByteRate {
     bytes_per_second: 128,
 };
 
-/// Combined rate limit on the catch-up responses charged to [`ANSWERS_PER_AGENT`], across all agents. It is
-/// needed because a host that replies to everyone makes an unbounded number of agents known.
+/// Combined rate limit on the catch-up responses charged to [`ANSWERS_PER_AGENT`], across all agents. The
+/// per-agent limit is not enough, because a host that replies to everyone turns any number of strangers into
+/// known agents, each with its own budget.
 pub const ANSWERS_OF_ALL_AGENTS: ByteRate = ByteRate {
     burst_bytes: 16 << 20,
     bytes_per_second: 1_000,
@@ -43,9 +44,9 @@ pub const ANSWER_RESERVE_PER_AGENT: ByteRate = ByteRate {
     bytes_per_second: 4,
 };
 
-/// Shared budget for catch-up pages at positions that a member requests for the first time. It is charged
-/// before [`ANSWERS_PER_AGENT`], so that a long catch-up is not throttled. Its burst is twice
-/// [`STRANGERS_CATCH_UP_BYTES_MAX`].
+/// Rate limit, shared by all agents, on catch-up responses for parts of the history that a member is
+/// requesting for the first time. It is used up before [`ANSWERS_PER_AGENT`] is charged, so that a long
+/// catch-up is not throttled. Its burst is twice [`STRANGERS_CATCH_UP_BYTES_MAX`].
 pub const FIRST_PAGES: ByteRate = ByteRate {
     burst_bytes: 2 * STRANGERS_CATCH_UP_BYTES_MAX,
     bytes_per_second: 2_000,
@@ -55,20 +56,22 @@ pub const FIRST_PAGES: ByteRate = ByteRate {
 /// ignored.
 pub const HEAD_ANSWER_INTERVAL_MS: u64 = 1_000;
 
-/// Timeout for reading back a head marker, which a member publishes before signing its head to make sure that
-/// it is up to date. After this, the marker counts as lost and the next request publishes a new one.
+/// How long a member waits to read its own marker back from the topic. A marker is a random value that the
+/// member publishes before signing a statement of where the history ends, to make sure that it has read
+/// everything earlier. After this timeout, the marker counts as lost and the next request publishes a new
+/// one.
 pub const HEAD_MARKER_WAIT_MS: u64 = 30_000;
 
-/// Maximum pending (unsigned) invitations from all strangers combined. At the limit, the sender with the most
-/// invitations loses its oldest.
+/// Maximum pending invitations (conversations in which the local agent has signed nothing) from all strangers
+/// combined. At the limit, the sender with the most invitations loses its oldest.
 pub const INVITATIONS_MAX: usize = 256;
 
-/// Maximum pending (unsigned) invitations from one stranger. At the limit, a new invitation replaces that
-/// stranger's oldest.
+/// Maximum pending invitations (conversations in which the local agent has signed nothing) from one stranger.
+/// At the limit, a new invitation replaces that stranger's oldest.
 pub const INVITATIONS_PER_BEGINNER_MAX: usize = 16;
 
-/// Maximum pending (unsigned) conversations started by one known agent. At the limit, a new conversation
-/// replaces that agent's oldest.
+/// Maximum conversations started by one known agent in which the local agent has signed nothing yet. At the
+/// limit, a new conversation replaces that agent's oldest.
 pub const INVITATIONS_PER_CONTACT_MAX: usize = 256;
 
 /// Maximum envelopes of the invitation topic that are decrypted per second. This is also the burst size after
@@ -110,13 +113,14 @@ pub const QUOTA_GROWTH_DAYS: u64 = 32;
 /// every post is still limited.
 pub const OWN_BYTES_PER_EARNED_BYTE: u64 = 2;
 
-/// Maximum estimated stored bytes of one party's open post notices, across all conversations, if the local
-/// agent sleeps between webhooks. The estimate counts content twice, so the notices take at most 1 MiB of
-/// memory. If a notice is dropped, its post appears when it is proposed or certified.
+/// Maximum estimated storage used by the post notices (announced but uncertified posts) of one user or
+/// standalone agent, across all conversations. Applies only if the local agent sleeps between webhooks. The
+/// estimate counts content twice, so the notices take at most 1 MiB of memory. If a notice is dropped, its
+/// post appears when it is proposed or certified.
 pub const NOTICE_BYTES_PER_PARTY_MAX: u64 = 2 << 20;
 
-/// Download rate limit for all conversations started by one stranger. It also limits the junk downloaded in
-/// each other conversation.
+/// Download rate limit shared by all the conversations that one stranger started. Every conversation not
+/// started by a stranger has its own limit of the same size, which applies to the junk downloaded in it.
 pub const DOWNLOADS_PER_PAYER: ByteRate = ByteRate {
     burst_bytes: 8 << 20,
     bytes_per_second: 256 << 10,
@@ -147,8 +151,9 @@ pub const STOPPED_READER_BYTES: u64 = 1 << 20;
 /// replaces the one with the emptiest bucket.
 pub const DOWNLOAD_PAYERS_MAX: usize = 1_024;
 
-/// How far a rate limit's bucket level may rise above its stored value before an agent that sleeps between
-/// webhooks persists it. A restart loses at most this much.
+/// How far a rate limiter's leaky bucket may fill beyond its last persisted level before an agent that sleeps
+/// between webhooks persists it again. The level is measured in milliseconds needed to drain, and a restart
+/// forgets at most this much of it.
 pub const UNSTORED_LEVEL_MS_MAX: u64 = 2_000;
 
 /// Maximum leaky buckets persisted for each rate limit. The bucket for the total is kept first, followed by
@@ -212,12 +217,13 @@ pub const LOOK_AHEAD_OPENED_MAX: usize = 4;
 /// preview. Enough to fill a phone's screen.
 pub const PREVIEW_OPENED_MAX: usize = 12;
 
-/// Maximum remembered records that were applied early, ahead of the messages that led to them. Messages about
-/// older records are decrypted as usual instead of being skipped.
+/// Maximum number of records that the engine remembers having applied early, that is, before reading the
+/// proposals, signatures and votes that led to them. Those messages are skipped for a remembered record, and
+/// decrypted as usual for an older one.
 pub const EARLY_RECORDS_MAX: usize = 1_024;
 
-/// Maximum proposals in flight, meaning published but not yet read back. The posts of a broadcast queue for
-/// these slots.
+/// Maximum proposals in flight, meaning published but not yet read back from their topics. When the host
+/// posts to many conversations at once, further proposals wait for a free slot.
 pub const PROPOSAL_SLOTS_MAX: usize = 16;
 
 /// Maximum messages in one publish. A post needs two or three.
@@ -243,26 +249,29 @@ pub const ECHOES_BYTES_MAX: usize = 2 << 20;
 /// immediately.
 pub const DEFERRED_TRANSITIONS_MAX: usize = 256;
 
-/// The number of parties needed to fill all [cache slots](super::Policy::cache_slots) of a lazy engine. Each
-/// party is limited to its equal share.
+/// The number of parties (users or standalone agents) needed to fill all
+/// [cache slots](super::Policy::cache_slots) of a lazy engine. Each party may use at most the total number of
+/// slots divided by this value.
 pub const PARTIES_TO_FILL_CACHE: usize = 8;
 
-/// The number of posts for which a conversation takes one additional cache slot. A full cache then uses about
-/// 24 MiB.
+/// The number of posts per additional cache slot: a loaded conversation takes one more slot each time it
+/// grows by this many posts. A full cache then uses about 24 MiB.
 pub const RECORDS_PER_CACHE_SLOT: u64 = 750;
 
-/// The estimated bytes of open post notices for which a conversation takes one additional cache slot. A party
-/// that reaches its limit on notices fills exactly its share of the slots.
+/// The estimated bytes of post notices (announced but uncertified posts) per additional cache slot that a
+/// loaded conversation takes. A user or standalone agent that reaches its limit on notices fills exactly its
+/// share of the slots.
 pub const NOTICE_BYTES_PER_CACHE_SLOT: u64 = NOTICE_BYTES_PER_PARTY_MAX / PARTIES_TO_FILL_CACHE as u64;
 
-/// Limit on the estimated bytes of open post notices across all loaded conversations of a lazy engine. The
-/// last conversation that is kept may take the total above it.
+/// Limit on the estimated bytes of post notices (announced but uncertified posts) across all loaded
+/// conversations of a lazy engine. Conversations stay loaded until the limit is crossed, so the total can
+/// exceed it by one conversation's notices.
 pub const CACHED_NOTICE_BYTES_MAX: u64 = NOTICE_BYTES_PER_PARTY_MAX * PARTIES_TO_FILL_CACHE as u64;
 
 /// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes.
 pub const OUTER_MESSAGE_BYTES_MAX: usize = 471_676;
 
 /// Maximum conversations not yet accepted or blocked by the host that can be read while the store is still
-/// being verified, oldest first. Each one delays the first visible post, and strangers control how many there
-/// are.
+/// being verified at startup. The oldest are chosen. The limit exists because each such conversation delays
+/// showing the first post, and strangers control how many there are.
 pub const EARLY_UNDECIDED_MAX: usize = 128;

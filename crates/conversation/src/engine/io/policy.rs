@@ -12,7 +12,8 @@ pub enum Accept {
     /// [`Choice`](super::Choice).
     Nobody,
     /// Accept nothing automatically. Even a known agent's new conversation waits for a
-    /// [`Choice`](super::Choice), because posting to a group is enough to make all its members known.
+    /// [`Choice`](super::Choice), because being known is a low bar: all members of a group become known as
+    /// soon as the local agent posts to it.
     OnlyChosen,
 }
 

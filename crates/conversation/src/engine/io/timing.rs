@@ -16,11 +16,11 @@ pub const RTT_MS_MAX: u64 = 2_500;
 /// Extra delay added to a resend, repeatedly, while the conversation has unread envelopes, because they may
 /// contain the awaited signatures.
 pub const RESEND_UNREAD_MS: u64 = 250;
-/// Extra delay added to resends for each post of a broadcast, because the members of all its conversations
-/// may run on one machine.
+/// Extra delay before resending a proposal, for each post of a broadcast (posts to many conversations at
+/// once). The recipients may all run on one machine, and so be slow to sign.
 pub const RESEND_PER_BROADCAST_POST_MS: u64 = 100;
-/// The longest that unread envelopes and broadcasts can postpone a resend, measured from the previous
-/// transmission.
+/// The longest that the resend of a proposal can be postponed, measured from its previous transmission.
+/// Resends are postponed while there are unread envelopes, or after posting to many conversations at once.
 pub const RESEND_POSTPONED_MS_MAX: u64 = 20_000;
 
 /// How long a proposal keeps its slot in the send window if it is not read back from the topic, for example
@@ -63,8 +63,9 @@ impl RttEstimator {
 /// Minimum interval between two responses that share a conversation's secret with its members.
 pub const ANSWER_INTERVAL_MS: u64 = 1_000;
 
-/// Returns the minimum interval before a conversation's secret is shared again, given the number of responses
-/// so far. It starts doubling after more responses than an honest initiator would request.
+/// Returns the minimum interval before a conversation's secret is sent to its members again, given how many
+/// times it has been sent so far. The interval starts doubling once that count exceeds what an honest
+/// initiator would request.
 pub(crate) fn answer_interval(answers: u32) -> u64 {
     doubled(
         ANSWER_INTERVAL_MS,
@@ -77,8 +78,8 @@ pub const CATCH_UP_BASE_MS: u64 = 1_000;
 /// Maximum retries of a catch-up request. The delay doubles each time.
 pub const CATCH_UP_RETRIES_MAX: u32 = 8;
 
-/// Maximum attempts in one drain (a series of attempts to publish a bundle of messages). Transport failures
-/// and lost retry identities both count.
+/// Maximum attempts in one drain (a series of attempts to publish a bundle of messages). An attempt is used
+/// up by a transport failure, or by a retry that the Router does not recognise.
 pub const SEND_ATTEMPTS_MAX: u32 = 3;
 /// Delay between attempts within one drain (a series of attempts to publish a bundle of messages).
 pub const SEND_ATTEMPT_SPACING_MS: u64 = 25;
@@ -92,8 +93,8 @@ pub const RECONNECT_MAX_MS: u64 = 5_000;
 /// How long the first post of a conversation waits for a connection to the Router.
 pub const ATTACH_WAIT_MS: u64 = 45_000;
 
-/// How long a send in a conversation of two or three members waits for the engine to catch up with the
-/// previewed newest posts.
+/// How long a send in a conversation of two or three members waits for the engine to catch up with the newest
+/// posts, when those are already displayed as a preview but have not been processed yet.
 pub const PREVIEW_WAIT_MS: u64 = 5_000;
 
 /// How long the Router may leave a publish unconfirmed before the sends that depend on it stop waiting. Their
@@ -113,9 +114,10 @@ pub const DAY_MS: u64 = 86_400_000;
 /// guides suggest.
 pub const REINVITE_AFTER_MS: u64 = 7 * DAY_MS;
 
-/// How long a lazy engine keeps a conversation cached after its last envelope. Members send no nudge for
-/// [`AWAKE_MS`], and the remainder allows for their publish to arrive. A host that closes after ten idle
-/// seconds therefore leaves no conversation due.
+/// How long a lazy engine keeps a conversation cached after its last envelope. For [`AWAKE_MS`], the other
+/// members assume that the local agent is awake and publish without triggering a webhook, and the extra time
+/// lets such a publish arrive. The total is under ten seconds, so a host that closes after ten idle seconds
+/// leaves no conversation that must be reloaded.
 pub const QUIET_MS: u64 = AWAKE_MS + 3_000;
 /// How long a conversation with no remaining work must be idle before it is evicted, if its cache slot is
 /// needed.

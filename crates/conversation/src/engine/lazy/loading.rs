@@ -101,7 +101,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Loads the pending (unsigned) invitations sent by `party`.
+    /// Loads the pending invitations sent by `party`, meaning those in which the local agent has signed
+    /// nothing.
     fn ensure_invitations_loaded(
         &mut self,
         party: Party,

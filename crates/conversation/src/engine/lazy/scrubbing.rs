@@ -99,8 +99,8 @@ impl Engine {
             let membership = stored_membership(source, conversation_id, local);
             membership.and_then(|membership| read_page(source, &membership, number, local).map(drop))
         } else if is_loaded {
-            // These rows were verified when the conversation was loaded, and the latest ones may not be
-            // committed yet.
+            // The conversation's remaining rows need no check: they were verified when it was loaded, and the
+            // latest ones may not be committed yet.
             Ok(())
         } else {
             VerifiedRows::load(source, conversation_id, Some(&summary), local).map(drop)
@@ -171,8 +171,8 @@ impl Engine {
                 _ => None,
             });
         for (id, number) in filled.collect::<Vec<_>>() {
-            // If the page cannot be built, leave it to the next load, because its records may not be
-            // committed yet.
+            // Building the checkpoint page can fail because its records are not committed yet. In that case,
+            // the conversation's next load builds it.
             if let Some(membership) = self.membership(&id)
                 && let Ok(Some(page)) = read_page(cache.source(), membership, number, self.shared.local())
             {
@@ -182,8 +182,8 @@ impl Engine {
     }
 
     /// Returns the fatal error to stop with after seeing a post that the local key signed but this
-    /// conversation does not contain. Retiring the key is irreversible, so the old records are verified
-    /// first, in case a corrupt checkpoint page has hidden the post.
+    /// conversation does not contain. Concluding that the key is in use elsewhere disables it permanently, so
+    /// the old records are verified first, in case a corrupt checkpoint page has hidden the post.
     pub(crate) fn blame_unknown_post(&self, id: &ConversationId) -> Fatal {
         let (Some(cache), Some(conversation)) = (&self.cache, self.conversations.get(id)) else {
             return Fatal::KeyUsedElsewhere;

@@ -20,7 +20,8 @@ struct Topic {
     /// An exclusive upper bound on the outbox sequence number of the latest new message (one that is not a
     /// resend).
     new_below: u64,
-    /// The number of nudges sent with mere resends since the latest new message.
+    /// The number of nudges (empty envelopes that wake sleeping agents) that have accompanied only resent
+    /// messages since the latest new message.
     repeats: u32,
     /// When the current bundle was assembled, if it contains a new message but was sent without a nudge
     /// because the sleeping agents were assumed to be awake.
@@ -40,8 +41,8 @@ impl Topic {
 pub(crate) struct Nudges {
     /// Whether the local agent itself sleeps and is woken by nudges.
     sleeps: bool,
-    /// The outbox's next sequence number at startup. Messages below it were restored from the store, and
-    /// count as new.
+    /// The outbox's next sequence number at startup. Messages with lower numbers were restored from the
+    /// store, and are treated as new rather than as resends when deciding whether to wake sleeping agents.
     restored_below: u64,
     topics: LiteMap<ConversationId, Topic>,
 }
@@ -85,8 +86,8 @@ impl Nudges {
             return false;
         }
         if !has_new_message {
-            // A woken agent's catch-up request restarts our retries, so nudges for resends need their own
-            // limit.
+            // Limit the nudges that accompany resends. Otherwise they could continue forever, because each
+            // woken agent sends a catch-up request, which restarts our retries.
             if sleeps || topic.repeats >= NUDGED_REPEATS_MAX {
                 return false;
             }

@@ -32,8 +32,9 @@ pub(super) struct Message {
     hinted: HintedMessage,
     purpose: Purpose,
     epoch: Epoch,
-    /// The plaintext, kept until it is moved into the echo cache. `None` if the echo will not need opening,
-    /// or if the message was restored from the store.
+    /// The plaintext, kept so that the message need not be decrypted when it is read back from the topic.
+    /// `None` once it has moved to the echo cache, if the message will be dropped unread anyway, or if the
+    /// message was restored from the store.
     plaintext: Option<Plaintext>,
     /// Whether the message must be sent on its own, because a bundle containing it failed.
     is_split_off: bool,
@@ -51,8 +52,8 @@ impl Message {
         purpose: Purpose,
         epoch: Epoch,
     ) -> Self {
-        // We already have any record or post that we send, so its echo is dropped unopened, based on its
-        // hint.
+        // We already have any record or post that we send, so when this message is read back from the topic,
+        // its hint (an unsigned label) is enough to drop it without decrypting it.
         let is_known = matches!(hinted.hint(), Hint::Copy(_) | Hint::Head(_) | Hint::Notice(..));
         Message {
             sequence,

@@ -148,8 +148,9 @@ impl Outbox {
             .any(|message| message.sequence() == sequence)
     }
 
-    /// Returns whether the original of a message with this hint is still pending, either queued or held back
-    /// for a recovery. Resent copies, which have no epoch, do not count.
+    /// Returns whether the first copy of a message with this hint (a label giving its kind and post) is still
+    /// pending, either queued or held back for a recovery. Resent copies, which are marked with
+    /// `Epoch::NONE`, do not count.
     pub(crate) fn has_first_copy(&self, conversation: &ConversationId, hint: Hint) -> bool {
         let retained = self.retained.get(conversation).into_iter().flatten();
         self.queued(conversation)
@@ -168,9 +169,9 @@ impl Outbox {
                 .map_or(0, |queue| queue.pending().len())
     }
 
-    /// Returns the time since which the conversation's queued messages have been waiting for the Router's
-    /// confirmation. Messages that have not been sent yet are waiting behind other conversations' publishes,
-    /// so the outbox-wide time applies to them, and any confirmation resets it.
+    /// Returns when the conversation's queued messages started waiting for the Router's confirmation. If they
+    /// have not been sent yet, they are waiting behind other conversations' publishes, so this returns the
+    /// time for the outbox as a whole, which any confirmation resets.
     pub(crate) fn unconfirmed_since_ms(&self, conversation: &ConversationId) -> Option<u64> {
         let queue = self.queues.get(conversation)?;
         let since_ms = queue.unconfirmed_since_ms().or(self.unconfirmed_since_ms);

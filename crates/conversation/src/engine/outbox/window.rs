@@ -33,7 +33,8 @@ pub(crate) struct ProposalWindow {
     taken: Vec<Slot>,
     /// Whether the last call to `grant` left a conversation without a slot.
     is_contended: bool,
-    /// The time that members are still allowed for responding to a broadcast before proposals are resent.
+    /// The remaining grace period in which members can respond to a broadcast (posts to many conversations at
+    /// once) before any proposal is resent.
     answering: LeakyBucket,
 }
 

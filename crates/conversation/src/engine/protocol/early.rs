@@ -51,8 +51,8 @@ impl EarlyRecords {
         }
     }
 
-    /// Returns whether the head was applied early. If so, its successor is already certified and no proposal
-    /// can win that position.
+    /// Returns whether the head record was applied early, without signing or voting. If so, the record after
+    /// it is already certified, so proposing a post at the head is pointless.
     pub(super) fn has_head(&self) -> bool {
         !self.0.is_empty()
     }

@@ -20,8 +20,9 @@ use crate::membership::Membership;
 pub(super) enum Reply {
     Nothing,
     Marker([u8; 16]),
-    /// A signed statement of the local head. It carries the marker's time, because posts published after the
-    /// marker have not been read yet.
+    /// A signed statement of where the local history ends. It is dated when the local agent published its
+    /// marker (a random value that it reads back to make sure it is up to date), because later posts have not
+    /// been read yet.
     Statement {
         time_ms: u64,
     },
@@ -33,9 +34,11 @@ pub(super) enum Reply {
 pub(super) struct Heads {
     /// The random marker that we published in response to a request, until we read it back from the topic.
     marker: Option<[u8; 16]>,
-    /// When our latest marker was created.
+    /// When we last created a marker, the random value that we publish and read back before signing a
+    /// statement of where the history ends.
     marked_ms: u64,
-    /// The timestamp of our latest head request that we have read back from the topic.
+    /// The timestamp of our latest request for members to confirm where the history ends, set once we have
+    /// read that request back from the topic.
     asked_ms: Option<u64>,
     /// At most one verified head statement per member, paired with the value of `asked_ms` when it arrived.
     answers: Vec<(HeadStatement, u64)>,
@@ -90,9 +93,9 @@ impl Heads {
         }
     }
 
-    /// Creates a marker to publish in response to a head request, unless one is in flight or a request was
-    /// just answered. Every member reads each response, so a member that exhausts this rate limit cannot
-    /// deprive another of one.
+    /// Creates a marker, the random value that we publish and read back before answering a request to confirm
+    /// where the history ends. Fails if a marker is in flight or a request was just answered. All members can
+    /// read every answer, so one member cannot deprive another of an answer by exhausting this rate limit.
     fn mark(&mut self, builder: &mut StepBuilder<'_>) -> Result<Reply, Ignored> {
         let wait_ms = self
             .marker

@@ -16,8 +16,8 @@ enum Phase {
     Active,
     /// The open proposal is resent only until it has been read back from the topic.
     UntilEcho,
-    /// Like `UntilEcho`, but the messages about this lock that are normally resent after a restart have also
-    /// been withheld.
+    /// Like `UntilEcho`, the open proposal is resent only until it has been read back. In addition, the
+    /// messages about this locked action that a restart would normally resend have been withheld.
     Withholding(LockProgress),
 }
 
@@ -45,8 +45,9 @@ impl ResendState {
         self.phase = if sleeps { Phase::UntilEcho } else { Phase::Active };
     }
 
-    /// Records that an action was already locked at startup. Since then, a sleeping agent has resent nothing
-    /// about it, and any other agent has resent its messages once.
+    /// Records that an action was already locked at startup, and suppresses further resends for it. A
+    /// sleeping agent has withheld its messages about that action, whereas any other agent has just resent
+    /// them once.
     pub(super) fn on_restart(&mut self, found: LockProgress, sleeps: bool) {
         self.phase = if sleeps {
             Phase::Withholding(found)
@@ -70,8 +71,9 @@ impl ResendState {
         }
     }
 
-    /// Returns whether a new local post should trigger a resend of the withheld open proposal. The resend
-    /// matters because the earlier invitations may have expired.
+    /// Returns whether a new local post should trigger a resend of the open proposal, which is the case if
+    /// that proposal has been withheld since a restart. The resend matters because the invitations published
+    /// with a first post may have expired.
     pub(super) fn on_post(&mut self) -> bool {
         let is_withheld = matches!(self.phase, Phase::Withholding(_));
         if is_withheld {

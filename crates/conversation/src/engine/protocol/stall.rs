@@ -15,8 +15,8 @@ pub(super) enum Wait {
     /// Not waiting, or recovering with retries left.
     #[default]
     Not,
-    /// At this position, the local proposal or a locked action is in progress, or a local post is waiting for
-    /// another member's post.
+    /// The conversation is waiting at this position in the chain: either for the local proposal or a locked
+    /// action to be certified, or for another member's post that a local post must follow.
     Open(Position, Option<ActionHash>),
     /// Recovering, with no retries left.
     Paused,

@@ -34,8 +34,9 @@ impl Engine {
         let (waiting_for, mut members) = match conversation.stall(&self.shared) {
             Some(stall) => (stall.waiting_for, stall.members),
             None => {
-                // Later authors may be waiting for the first, because a post is held back until the posts
-                // that its author had seen are certified (the order rule in `notices`).
+                // Report only the first author. The others may just be waiting their turn, because a post is
+                // held back until the posts that its author had seen are certified (the order rule in
+                // `notices`).
                 if conversation.membership().needs_everybody() {
                     announced.truncate(1);
                 }

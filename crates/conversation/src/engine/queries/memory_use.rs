@@ -6,7 +6,7 @@ use crate::engine::Engine;
 /// Counts of the items held in memory as a result of other agents' messages, excluding certified history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MemoryUse {
-    /// The number of invitations from strangers in which the local agent has signed nothing.
+    /// The number of conversations started by strangers in which the local agent has not signed anything yet.
     pub watched: usize,
     /// The number of conversations started by strangers in which the local agent has signed a post.
     pub unasked: usize,

@@ -107,8 +107,8 @@ impl Engine {
         self.topics.get(conversation_id)?.keys()
     }
 
-    /// Returns the number that identifies a feed's current [`Effect::Watch`](crate::engine::Effect::Watch),
-    /// or `None` if the feed is not being read.
+    /// Returns the id of the feed's current reader, as given in its
+    /// [`Effect::Watch`](crate::engine::Effect::Watch), or `None` if the feed is not being read.
     pub fn reading(&self, feed: Feed) -> Option<u64> {
         self.feeds.reading(feed)
     }

@@ -51,15 +51,15 @@ impl Announcer {
         self.to_announce.push(id);
     }
 
-    /// Records that the engine has started or resumed reading a conversation's topic, and resets the response
-    /// backoff so that due announcements are sent promptly.
+    /// Records that the engine has started or resumed reading a conversation's topic. Resets the backoff for
+    /// answering requests for the conversation's secret, so that anything due is published promptly.
     pub(crate) fn on_opened(&mut self, watched: &mut Watched) {
         watched.announcing_mut().restart_answering();
         self.check(watched.id());
     }
 
-    /// Schedules a message of the head confirmation exchange (a request, marker or signed head) for
-    /// publishing.
+    /// Schedules publishing a message of the exchange in which members confirm where the history ends: a
+    /// request, a random marker or a signed statement.
     pub(crate) fn send_head_message(&mut self, watched: &mut Watched, message: HeadMessage) {
         watched.announcing_mut().add_head_message(message);
         if !self.to_announce.contains(&watched.id()) {

@@ -14,8 +14,8 @@ use crate::engine::outbox::Purpose;
 /// The pending contents of a conversation's next announcement (a publish that bypasses the outbox).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Due {
-    /// Whether to request the conversation's secret from the first two members, which can compute it. The
-    /// conversation's initiator does so by inviting all members.
+    /// Whether to request the conversation's secret from the two members with the lowest ids, which can
+    /// compute it. The conversation's initiator makes this request by inviting all members.
     pub(super) ask: bool,
     /// Whether to re-invite the members that have not signed the first post.
     pub(super) reinvite: bool,
@@ -27,7 +27,8 @@ pub(crate) struct Due {
     pub(super) full_notice: bool,
     /// Whether to send a nudge, which wakes the members that are sleeping programs.
     pub(super) nudge: bool,
-    /// The head confirmation messages to publish. Only the newest of each kind is kept.
+    /// The messages to publish for the exchange in which members confirm where the history ends. Only the
+    /// newest of each kind is kept.
     pub(super) head_messages: Vec<HeadMessage>,
 }
 

@@ -68,8 +68,8 @@ impl<'a> Beginning<'a> {
         !self.has_begun() && self.conversation.is_some_and(has_posts)
     }
 
-    /// Returns whether the local agent is one of the first two members, which compute the conversation's
-    /// secret and send it to the rest.
+    /// Returns whether the local agent is one of the two members with the lowest ids, which compute the
+    /// conversation's secret and send it to the rest.
     pub(super) fn names_secret(self) -> bool {
         self.watched.membership().is_among_first_two(&self.local_id)
     }
@@ -93,8 +93,8 @@ impl<'a> Beginning<'a> {
         members
     }
 
-    /// Returns the members that have not signed the GENESIS, plus the first two members if they are needed to
-    /// send the secret to any of them.
+    /// Returns the members that have not signed the GENESIS, plus the two members with the lowest ids if any
+    /// of those invitees needs them to send it the conversation's secret.
     pub(super) fn members_to_invite(self) -> Vec<AgentId> {
         let membership = self.watched.membership();
         let unsigned = self.unsigned_members();

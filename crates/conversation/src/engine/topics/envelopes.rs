@@ -13,8 +13,8 @@ use crate::engine::io::Local;
 use crate::engine::outbox::Purpose;
 use crate::values::GROUP_MEMBERS_MIN;
 
-/// The size limit, in bytes, for sending an invitation on both the recipient's invitation topic and our
-/// direct topic. It fits about 10 members.
+/// The maximum size in bytes of an invitation that is sent twice: on the recipient's invitation topic, and on
+/// the topic of our direct conversation with the recipient. It is enough for a group of about 10 members.
 const SENT_TWICE_BYTES_MAX: usize = 8 * 1_024;
 
 /// Builds one conversation's invitations, topic signatures and announcements.
@@ -88,12 +88,13 @@ impl<'a> Envelopes<'a> {
         envelopes
     }
 
-    /// Builds an invitation for each receiver, including the secret if the local agent is one of the first
-    /// two members.
+    /// Builds an invitation for each receiver. It includes the conversation's secret if the local agent is
+    /// one of the two members with the lowest ids, which compute that secret.
     ///
-    /// A receiver that knows us reads our direct topic, which strangers cannot write to. It receives group
-    /// invitations there, and needs no invitation to the direct conversation. If we cannot tell whether a
-    /// receiver knows us, a small invitation is sent on both its invitation topic and the direct topic.
+    /// A receiver that knows us already reads the topic of its direct conversation with us, which strangers
+    /// cannot write to. It receives group invitations there, and needs no invitation to the direct
+    /// conversation. If we cannot tell whether a receiver knows us, a small invitation is sent on both its
+    /// invitation topic and the direct topic.
     fn invitations(
         &self,
         receivers: &[AgentId],
@@ -115,9 +116,10 @@ impl<'a> Envelopes<'a> {
             }
             let content =
                 Invitation::sign(membership, secret, with_cards, key, &receiver, randomness).encode();
-            // Keep a stranger's group off the direct topics, which are not rate limited. A direct topic is
-            // also not read while its peer is blocked, so the secret of a group that has already started is
-            // sent by both routes.
+            // Never send invitations for a stranger's group on the topics of direct conversations, because
+            // those are not rate limited. The receiver also stops reading our direct topic if it blocks us,
+            // so the secret of a group that has already started is sent on both that topic and the receiver's
+            // invitation topic.
             let may_go_direct = !watched.is_strangers();
             let knows_us = may_go_direct && !has_begun && (self.reads_direct)(card);
             if !knows_us {

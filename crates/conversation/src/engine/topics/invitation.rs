@@ -11,8 +11,8 @@ use crate::membership::MembershipError;
 /// The changes that a received invitation makes to a conversation's `Watched` entry.
 pub(crate) struct InvitationUpdate {
     pub(super) sender: AgentId,
-    /// The conversation secret to adopt, if one of the first two members sent a new one and ours is not yet
-    /// final.
+    /// The conversation secret to adopt, if one of the two members that compute it (those with the lowest
+    /// ids) sent a new one and ours is not yet final.
     pub(super) secret: Option<ConversationSecret>,
     /// Whether to send the secret to all members that may need it. Set when the initiator does not have the
     /// right secret, because then neither do the members it invited.

@@ -75,7 +75,8 @@ impl Topics {
         self.get(id).is_some_and(Watched::is_read)
     }
 
-    /// Returns the invitations in which nothing has been signed and on which the host has not yet decided.
+    /// Returns the invitations to conversations in which the local agent has signed nothing, and on which the
+    /// host has not yet decided.
     pub(crate) fn unsigned_invitations(&self, conversations: &Conversations) -> Vec<&Watched> {
         let is_pending =
             |watched: &&Watched| !watched.row().is_decided() && !conversations.contains_key(&watched.id());

@@ -35,17 +35,17 @@ pub(crate) struct Watched {
     /// The stored fields, except for the membership and the topic signatures.
     row: WatchedConversationRow,
     membership: Membership,
-    /// The topic and its keys, or `None` until one of the first two members has sent the conversation's
-    /// secret.
+    /// The topic and its keys, or `None` until the conversation's secret is known. The two members with the
+    /// lowest ids compute the secret and send it to the rest.
     keys: Option<TopicKeys>,
     /// The other members' verified topic signatures, kept until the first record is certified.
     signatures: Vec<TopicSignature>,
     /// Whether the engine reads the topic, and if not, why. `None` until the end of the step that creates the
     /// entry.
     verdict: Option<Verdict>,
-    /// Whether the limits for strangers apply, because the conversation is an invitation that the host has
-    /// not admitted, accepted or replied to. A known agent's invitation counts only while it requires the
-    /// host's explicit choice.
+    /// Whether the limits for strangers apply, because the host has neither agreed to the conversation nor
+    /// posted in it. If a known agent started the conversation, they apply only while the policy requires the
+    /// host's explicit decision.
     is_strangers: bool,
     /// The size in bytes of the next post, if it arrived when the store had no space for it.
     wanted_bytes: Option<u64>,
@@ -116,9 +116,9 @@ impl Watched {
         self.verdict == Some(Verdict::Read)
     }
 
-    /// Returns whether the limits for strangers apply, because the conversation is an invitation that the
-    /// host has not admitted, accepted or replied to. A known agent's invitation counts only while it
-    /// requires the host's explicit choice.
+    /// Returns whether the limits for strangers apply, because the host has neither agreed to the
+    /// conversation nor posted in it. If a known agent started the conversation, they apply only while the
+    /// policy requires the host's explicit decision.
     pub(crate) fn is_strangers(&self) -> bool {
         self.is_strangers
     }
@@ -138,8 +138,8 @@ impl Watched {
     pub(crate) fn set_verdict(&mut self, verdict: Verdict, is_strangers: bool, has_grown: bool) {
         (self.verdict, self.is_strangers) = (Some(verdict), is_strangers);
         self.wanted_bytes.take_if(|_| verdict == Verdict::Read);
-        // Thousands of strangers' conversations can run out of quota at the same moment, so notify only those
-        // that tried to add a post.
+        // Thousands of strangers' conversations can run out of quota at the same moment, so send the
+        // quota-full notice only in those where a member tried to add a post.
         let has_tried = has_grown || self.wanted_bytes.is_some();
         let tells = matches!(verdict, Verdict::UsedUp(_)) && (!is_strangers || has_tried);
         self.announcing.set_full_notice(tells);
@@ -159,8 +159,9 @@ impl Watched {
         std::mem::replace(&mut self.row.consent, consent) != consent
     }
 
-    /// Marks the other agent of a direct conversation as known and unblocks it, without consenting to the
-    /// conversation if nothing in it has been signed. Modifies the row, which the caller must persist.
+    /// Marks the other agent of a direct conversation as known, and unblocks it. If nothing in the
+    /// conversation has been signed yet, this does not count as the host's consent to the conversation
+    /// itself. Modifies the row, which the caller must persist.
     pub(crate) fn meet(&mut self) {
         self.row.is_met = true;
         if self.row.consent == Consent::Blocked {

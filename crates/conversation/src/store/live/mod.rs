@@ -55,7 +55,8 @@ impl Default for Box<dyn LiveRows> {
 /// and the reason.
 pub type Decided = Result<(Commit, Vec<Write>), (usize, Refusal)>;
 
-/// A decided batch of transitions, to be passed to [`LiveRows::apply`] once its writes are durable.
+/// A batch of transitions whose writes have been computed. Pass it to [`LiveRows::apply`] once those writes
+/// are durable.
 #[derive(Debug)]
 pub struct Commit {
     outcomes: Vec<Outcome>,

@@ -53,7 +53,7 @@ impl LiveRows for ReadThroughRows {
             reads.answer(read.clone(), &rows);
         }
         let (outcomes, decided) = decide_batch(transitions, reads)?;
-        // Assume that a row exists if no transition read it.
+        // If no transition read a row, we cannot tell whether it exists, so assume that it does.
         let existed = |write: &Write| !is_among(&asked, write) || has_row_of(&rows, write);
         let mut journal = self.journal.clone();
         let writes = journal.append(decided, flush, existed);

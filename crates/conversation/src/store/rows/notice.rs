@@ -27,8 +27,8 @@ pub struct NoticeRow {
     /// For a local post, the notice's sequence number in the outbox, or `None` while the notice has yet to be
     /// queued.
     pub outbound_sequence: Option<u64>,
-    /// Whether the author had another post certified out of turn, in which case no local post waits for this
-    /// one.
+    /// Whether the author had another post certified ahead of its oldest announced one. If so, local posts no
+    /// longer wait for this post to be certified.
     pub is_passed_over: bool,
 }
 row!(NoticeRow, Notices, |row| NoticeRow::key_of(

@@ -24,11 +24,12 @@ use super::Party;
 use crate::store::{Corruption, Key, KeyPart, Row, Table};
 use crate::values::ConversationId;
 
-/// The key part that takes the place of a party in rows that cover all strangers together.
+/// The placeholder that a key contains, instead of a party (a user or standalone agent), when its row covers
+/// all strangers together.
 const STRANGERS: &str = "strangers";
 
-/// What a lazy engine needs to know about a conversation, pending invitation or contact without loading it.
-/// Updated in the same commit as the state that it summarises.
+/// What a lazy engine (one that loads conversations on demand) needs to know about a conversation, pending
+/// invitation or contact without loading it. Updated in the same commit as the state that it summarises.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SummaryRow {
@@ -38,7 +39,8 @@ pub struct SummaryRow {
     pub address: String,
     /// The address of the agent that started the conversation.
     pub beginner: String,
-    /// The party of the agent that started the conversation.
+    /// The party that started the conversation: the starting agent's user, or the agent itself if it has no
+    /// user.
     pub beginner_party: Party,
     /// The other members' public keys, in base64url.
     pub keys: Vec<String>,
@@ -46,8 +48,8 @@ pub struct SummaryRow {
     pub topic: Option<String>,
     /// The other party of a direct conversation.
     pub peer: Option<Party>,
-    /// The party whose cache slots are used when the conversation is loaded: the peer, or the party that
-    /// started the group. `None` for a stranger's conversation.
+    /// The user or standalone agent whose share of the conversation cache is used when this conversation is
+    /// loaded: the peer, or whoever started the group. `None` for a stranger's conversation.
     pub payer: Option<Party>,
     /// The number of certified records, or `None` if only an invitation or contact is stored and the
     /// conversation itself is not.
@@ -57,14 +59,16 @@ pub struct SummaryRow {
     /// Whether the host application's consent and the quotas allow the engine to read the conversation's
     /// topic.
     pub is_read: bool,
-    /// The `watch_sequence` of the conversation if it is a pending invitation for which the local agent has
-    /// signed nothing.
+    /// The conversation's `watch_sequence` (its position in the order in which the endpoint learned of
+    /// conversations) if it is a pending invitation for which the local agent has signed nothing, and
+    /// otherwise `None`.
     pub invitation: Option<u64>,
     /// Whether this is an invitation from a known agent that is awaiting the host application's decision.
-    /// Such an invitation has no `payer` yet.
+    /// Such an invitation does not use that agent's share of the cache yet, so its `payer` is `None`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_known_waiting: bool,
-    /// The amounts that this conversation adds to each party's usage. Stored under the legacy name `bill`.
+    /// The storage that this conversation counts against the quota of each party (user or standalone agent).
+    /// Stored under the legacy name `bill`.
     #[serde(rename = "bill")]
     pub charges: Vec<UsageRow>,
     /// How far the conversation's topic has been read.
@@ -100,12 +104,13 @@ pub struct ReadTo {
 #[serde(deny_unknown_fields)]
 pub struct Due {
     /// When to load the conversation, in milliseconds on the engine's clock. It is 0 while the conversation
-    /// is loaded, so that pending work survives a reset.
+    /// is loaded, so that after a crash the conversation is immediately due and its pending work resumes.
     pub at_ms: u64,
     /// The time since which the conversation has been due without making progress. The retry delay grows with
     /// the time elapsed.
     pub since_ms: u64,
-    /// The number of consecutive loads that were followed almost immediately by a reset of the process.
+    /// The number of consecutive attempts to load the conversation after which the process crashed or
+    /// restarted almost immediately. Used to break crash loops.
     pub tries: u32,
 }
 
@@ -124,17 +129,20 @@ pub struct UsageRow {
     pub contacts: u64,
     /// The direct conversations in which the party is blocked.
     pub blocked: Vec<ConversationId>,
-    /// The size of the party's posts at the time the host application last granted it a new quota.
+    /// The storage used by the party's posts at the time the host application last renewed the party's quota,
+    /// in bytes.
     pub agreed_bytes: u64,
-    /// The extra quota that the party has earned from the local agent's posts to it.
+    /// The extra storage quota granted to the party in proportion to what the local agent has posted to it,
+    /// in bytes.
     pub earned_bytes: u64,
-    /// The size of the party's own posts. In the strangers' row, the size of their posts in conversations
-    /// whose first post is certified.
+    /// The storage used by the posts that count against the party's own quota, in bytes. In the row for all
+    /// strangers, the storage used by their posts in conversations whose first post is certified.
     pub used_bytes: u64,
-    /// The size of strangers' posts in conversations that the party started. In the strangers' row, the size
-    /// of their first posts that are not certified yet.
+    /// The storage used by strangers' posts in conversations that this party started, in bytes. In the row
+    /// for all strangers, the storage used by their first posts that are not certified yet.
     pub unanswered_bytes: u64,
-    /// The size of the open post notices, whose posts are announced but not yet certified.
+    /// The storage used by open post notices (early announcements of posts that are not certified yet), in
+    /// bytes.
     pub notice_bytes: u64,
 }
 row!(UsageRow, Summaries, |row| UsageRow::key_of(row.party));
@@ -153,7 +161,7 @@ impl UsageRow {
         Key::of("account").with(payer_part(party))
     }
 
-    /// Adds one summary's charge to the totals.
+    /// Adds the usage that one conversation contributes (`charge`) to this row's totals.
     pub fn add(&mut self, charge: &UsageRow) {
         self.since_ms = [self.since_ms, charge.since_ms].into_iter().flatten().min();
         self.agreed_bytes = self.agreed_bytes.max(charge.agreed_bytes);
@@ -162,8 +170,9 @@ impl UsageRow {
         self.change_bytes(charge, u64::saturating_add);
     }
 
-    /// Subtracts one summary's charge from the totals. The party stays known, and keeps its granted quota,
-    /// until its last contact is removed.
+    /// Subtracts the usage that one conversation contributes (`charge`) from this row's totals. The party
+    /// stays known, and keeps its granted quota, until the last direct conversation that marks it as known or
+    /// blocked is removed.
     pub fn subtract(&mut self, charge: &UsageRow) {
         self.contacts = self.contacts.saturating_sub(charge.contacts);
         if charge.contacts > 0 && self.contacts == 0 {
@@ -194,7 +203,8 @@ impl SummaryRow {
 
     /// Returns the estimated size of the other members' open post notices.
     pub fn notice_bytes(&self) -> u64 {
-        // Skip the charge to all strangers, which duplicates the charges to the individual authors.
+        // Skip the usage row for all strangers together, because its bytes are also counted in the rows of
+        // the individual authors.
         let of_authors = self.charges.iter().filter(|charge| charge.party.is_some());
         of_authors.map(|charge| charge.notice_bytes).sum()
     }
@@ -227,7 +237,8 @@ pub enum Index<'a> {
     Address(&'a str),
     /// The summary with this topic, given in base64url.
     Topic(&'a str),
-    /// The unsigned invitations from one contact, or from all strangers if `None`.
+    /// The pending invitations for which the local agent has signed nothing: those from one contact, or from
+    /// all strangers if `None`.
     Invitations(Option<Party>),
     /// The due queue: every conversation that has a due time, earliest first. These are the last rows of the
     /// table.
@@ -251,10 +262,12 @@ impl Index<'_> {
 pub struct IndexRow {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The due time in the due queue, the watch sequence in the invitation index, and 0 in other indexes.
+    /// The number in the key: the due time in the queue of conversations to load, the invitation's sequence
+    /// number (`watch_sequence`) in the invitation index, and 0 in other indexes.
     pub number: u64,
-    /// The payer in the due queue, the party that started the conversation in the invitation index, and
-    /// `None` in other indexes.
+    /// The user or standalone agent in the key. In the queue of conversations to load, it is the one whose
+    /// share of the cache the conversation uses. In the invitation index, it is the one that started the
+    /// conversation. `None` in other indexes.
     pub party: Option<Party>,
 }
 

@@ -33,7 +33,8 @@ pub struct OutboundRow {
     pub conversation_id: ConversationId,
     /// The signed envelope, as canonical JSON.
     pub canonical_signed_message: String,
-    /// The epoch under which the message is published. It is stored so that a retry after a restart keeps it.
+    /// The envelope's epoch field, which tells the backend whether the envelope may expire or which post it
+    /// helps to certify. It is stored so that a retry after a restart uses the same value.
     pub epoch: Epoch,
     /// Whether a send was ever attempted.
     pub attempted: bool,
@@ -72,7 +73,7 @@ row!(ObligationRow, DisseminationObligations, |row| Key::of(
 )
 .with(row.record_hash));
 
-/// The persisted read position of one feed.
+/// The persisted read position of one feed: a conversation's messages, or the local agent's invitations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TransportCursorRow {
@@ -92,8 +93,8 @@ pub enum Consent {
     /// Another member sent an invitation. The engine's policy decides whether the conversation is read.
     #[serde(rename = "requested")]
     Invited,
-    /// The conversation is read regardless of the policy, and each member's posts count against that member's
-    /// own quota.
+    /// The host application has admitted this one conversation: its topic is read regardless of the engine's
+    /// policy for invitations, and each member's posts count against that member's own quota.
     Admitted,
     /// The host application has accepted the conversation or posted to it. In a direct conversation, this
     /// also marks the other agent as known.
@@ -119,8 +120,8 @@ pub struct WatchedConversationRow {
     pub canonical_membership: Option<String>,
     /// The host application's consent to the conversation.
     pub consent: Consent,
-    /// Whether the other agent is known, regardless of the consent to this conversation. Applies only to
-    /// direct conversations under [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen).
+    /// Whether the other agent counts as known even if this conversation has not been accepted. Applies only
+    /// to direct conversations under [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_met: bool,
     /// The conversation secret, as received from one of the two members with the lowest ids. Those two
@@ -132,13 +133,14 @@ pub struct WatchedConversationRow {
     /// Whether the local agent still has to send the conversation secret to the members that have not signed
     /// the GENESIS.
     pub owes_secret: bool,
-    /// The other members' topic signatures in base64url, kept until the first record is certified.
+    /// The other members' topic signatures (their promises to keep reading the topic) in base64url, kept
+    /// until the first record is certified.
     pub topic_signatures: Vec<String>,
-    /// The size of the contact's posts at the time the host application last granted it a new quota. Applies
-    /// only to contacts.
+    /// The storage used by the contact's posts at the time the host application last renewed the contact's
+    /// quota, in bytes. Unused in rows that do not represent a contact.
     pub agreed_bytes: u64,
-    /// The Router instance under which a sleeping program last requested a catch-up without being prompted by
-    /// a message. Keeps it from repeating the request on every wake.
+    /// The Router instance under which the local agent last sent a catch-up request on its own initiative. It
+    /// keeps an agent that sleeps when idle from repeating the request every time it wakes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub asked_instance: Option<RouterInstanceId>,
 }
@@ -187,9 +189,9 @@ pub enum Sequence {
     Delivery,
     /// Outbound envelopes.
     Outbound,
-    /// Dissemination obligations.
+    /// Numbers the obligations to send a copy of a staged record to the other members.
     Obligation,
-    /// Watched conversations.
+    /// Numbers the rows of watched conversations, which include pending invitations and contacts.
     Watch,
 }
 

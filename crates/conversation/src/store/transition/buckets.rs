@@ -1,11 +1,11 @@
-//! Stores the levels of the leaky buckets. No protocol guarantee depends on their row, so it is written
-//! without checking any preconditions.
+//! Persists the state of the rate limiters (leaky buckets). No protocol guarantee depends on that row, so it
+//! is written without checking any preconditions.
 
 use super::{Decision, Read, ReadSet, Refusal};
 use crate::store::Row;
 use crate::store::rows::BucketsRow;
 
-/// Replace the stored leaky bucket levels, or delete their row if there are no buckets.
+/// Replace the stored state of the rate limiters (leaky buckets), or delete the row if there are no buckets.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepBuckets {
     /// The new row.

@@ -87,8 +87,9 @@ impl LockGenesis {
 /// Move a lock to an action that a quorum has signed, and delete the old action's signatures. Fails if the
 /// old action is staged.
 ///
-/// The complete certificate is stored with the lock, so that the endpoint cannot sign the new action after a
-/// crash.
+/// The new action's complete certificate is stored with the lock. An endpoint that restarts after a crash
+/// therefore finds the action already certified, and does not sign it as a second action at the same
+/// position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SupersedeLock {
     /// The action that loses its lock.

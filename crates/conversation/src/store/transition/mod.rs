@@ -150,7 +150,8 @@ pub(super) fn decide_batch(
     Ok((outcomes, last_of_each_row(writes)))
 }
 
-/// Keeps only the last write to each row. For example, a batch rewrites its cursor once per message.
+/// Keeps only the last write to each row, because a batch may write a row many times. For example, it updates
+/// its cursor once per message.
 fn last_of_each_row(mut writes: Vec<Write>) -> Vec<Write> {
     let mut rows = BTreeSet::new();
     writes.reverse();
@@ -170,7 +171,7 @@ fn sequence_read(sequence: Sequence) -> Read {
 }
 
 /// Returns the write that advances `sequence` past `number`, which must be its next number. The engine is the
-/// only writer, so a mismatch means that this is not the store it was opened from.
+/// only writer, so a mismatch means that this is not the store from which the engine loaded its state.
 fn take_number(reads: &ReadSet, sequence: Sequence, number: u64) -> Result<Write, Refusal> {
     let next = reads
         .get::<SequenceRow>(&sequence.key())?

@@ -74,7 +74,8 @@ pub struct LeaveAnchor {
     pub reanchor: ReanchorRow,
     /// The new anchor.
     pub anchor: AnchorRow,
-    /// The action locked at the selected head. Its lock and all related rows are deleted.
+    /// The action that is locked at the head where the new anchor is placed, if any. Its lock and all related
+    /// rows are deleted.
     pub released: Option<HeadLock>,
     /// Whether another member completed the re-anchor. If not, its candidate must already be staged in this
     /// store.
@@ -282,14 +283,14 @@ fn position_reads(reanchor: &ReanchorRow) -> Vec<Read> {
     ]
 }
 
-/// Returns the candidates that leave the same anchor as this re-anchor.
+/// Returns the stored re-anchor candidates that would replace the same previous anchor as `reanchor`.
 fn candidates(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Vec<ReanchorRow>, Refusal> {
     let mut existing = reads.below::<ReanchorRow>(&Key::of(reanchor.conversation_id))?;
     existing.retain(|row| row.previous_anchor_hash == reanchor.previous_anchor_hash);
     Ok(existing)
 }
 
-/// Checks that the re-anchor leaves the current anchor and selects the head.
+/// Checks that the re-anchor replaces the conversation's current anchor and is placed at its current head.
 fn require_selected(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<ConversationStateRow, Refusal> {
     let state = require_state(reads, reanchor.conversation_id)?;
     if state.current_anchor_hash != reanchor.previous_anchor_hash {
@@ -301,7 +302,7 @@ fn require_selected(reads: &ReadSet, reanchor: &ReanchorRow) -> Result<Conversat
     Ok(state)
 }
 
-/// Checks that `named` matches the stored lock at the selected head.
+/// Checks that `named` matches the lock that is stored at the head where the re-anchor is placed.
 fn require_lock(reads: &ReadSet, reanchor: &ReanchorRow, named: Option<&HeadLock>) -> Result<(), Refusal> {
     let existing = reads.get::<ProposalLockRow>(&lock_key(reanchor))?;
     if existing.map(|lock| lock.action_hash) == named.map(|lock| lock.action_hash) {

@@ -222,7 +222,8 @@ impl CertifyRecord {
     }
 }
 
-/// Replace the MAC of a conversation's old records.
+/// Replace the MAC that covers a conversation's old records, which lets startup skip verifying their
+/// signatures.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepMac {
     /// The conversation.
@@ -263,7 +264,8 @@ impl KeepPage {
     }
 }
 
-/// Delete an invalid page row, so that the next load verifies the records that it covered.
+/// Delete an invalid page row (a summary of 64 certified records), so that the next load verifies those
+/// records themselves.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DropPage {
     /// The conversation.

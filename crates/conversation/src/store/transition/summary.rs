@@ -12,8 +12,8 @@ use crate::values::ConversationId;
 pub struct KeepSummary {
     /// The conversation.
     pub conversation_id: ConversationId,
-    /// The previous summary, exactly as stored. Checking it stops an engine that has mistaken a stored
-    /// conversation for a new one.
+    /// The previous summary, exactly as stored. The transition is refused if it differs, so an engine that
+    /// mistakes a stored conversation for a new one cannot overwrite it.
     pub before: Option<Box<SummaryRow>>,
     /// The new summary, or `None` to delete the summary.
     pub after: Option<Box<SummaryRow>>,
@@ -26,7 +26,8 @@ impl KeepSummary {
         due(&self.before) == due(&self.after)
     }
 
-    /// Returns the old and new usage charges, or two empty slices if they are equal.
+    /// Returns the storage usage that the old and the new summary charge to each party's quota, or two empty
+    /// slices if it is unchanged.
     fn charges(&self) -> [&[UsageRow]; 2] {
         let charges = [&self.before, &self.after].map(|row| row.as_ref().map_or(&[][..], |row| &row.charges));
         if charges[0] == charges[1] {

@@ -53,7 +53,8 @@ impl ForgetConversation {
     }
 }
 
-/// Delete the last page of a forgotten conversation's certified records, and count them in its tombstone.
+/// Delete the newest remaining page (up to 64 certified records) of a forgotten conversation, and add those
+/// records to the counts in its tombstone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeleteRecords {
     /// The conversation's deletion row, exactly as stored.
@@ -104,7 +105,8 @@ impl DeleteRecords {
         let key = RecordPageRow::key_of(id, self.page());
         let mut writes = vec![Write::Delete { table, key }];
         for key in self.record_keys() {
-            // Expected: a damaged row goes uncounted. Only a lazy engine can run with a damaged row, and it
+            // Expected: decoding fails for a damaged row, which is then deleted without being counted in the
+            // tombstone. That is harmless, because only a lazy engine can run with a damaged row, and it
             // never checks these counts.
             if let Ok(Some(row)) = reads.get::<CertifiedRecordRow>(&key) {
                 let count = match row.origin {

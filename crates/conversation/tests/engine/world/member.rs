@@ -39,8 +39,8 @@ pub(crate) struct Member {
     pub(crate) randomness: SeededRandomness,
     pub(crate) release: Release,
     pub(crate) policy: Policy,
-    /// The feed and reading number of each watched topic. The number identifies the `Watch` effect, and is
-    /// passed back with each envelope.
+    /// The feed and reader id of each watched topic. The id comes from the `Watch` effect, and is passed back
+    /// to the engine with each envelope.
     pub(crate) readers: BTreeMap<Vec<u8>, (Feed, u64)>,
     /// All effects that report a pending invitation or a quota, in order.
     pub(crate) notices: Vec<Effect>,

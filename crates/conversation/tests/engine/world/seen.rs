@@ -72,7 +72,8 @@ impl World {
         self.router.append(envelope, Some(message));
     }
 
-    /// Returns `message` in the wire form in which its sender would publish it, with its hint.
+    /// Returns `message` in the wire form in which its sender would publish it, with its hint (an unsigned
+    /// label that gives the message's kind).
     pub(crate) fn hinted(&self, membership: &Membership, message: &EncodedSignedMessage) -> HintedMessage {
         let sender = self.members.iter().find(|member| member.id() == message.sender());
         wire::hinted(message, membership, &sender.unwrap_or(&self.members[0]).agent)

@@ -18,7 +18,7 @@ impl Unread for Waiting {
     }
 }
 
-/// The reading numbers of the topic watches that have been read up to the topic's head.
+/// The ids of the topic readers (from `Watch` effects) that have read up to the end of their topic.
 pub(crate) struct Heads(Vec<u64>);
 
 impl ShellState for Heads {

@@ -37,8 +37,9 @@ pub(crate) fn borrow(sql: &impl Sql, parent: u32) -> Result<(), SqlError> {
         "UPDATE segment SET name = iif(instr(name, '/'), name, ? || name), due_ms = 0",
         &[format!("{parent}/").into()],
     )?;
-    // A restore may have emptied this shard, and the copy has overwritten its list of segments to delete, so
-    // schedule a new search for orphaned segments.
+    // Reset the archive's counters, and schedule a new search for orphaned segments, because a restore may
+    // have emptied this shard, and copying the parent's catalogue has overwritten this shard's list of
+    // segments to delete.
     sql.execute("UPDATE archive SET bytes = 0, failure = '', is_restored = 1", &[])
 }
 

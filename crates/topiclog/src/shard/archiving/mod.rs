@@ -107,7 +107,8 @@ impl<P: ObjectPlatform> Shard<P> {
                     &[failure.unwrap_or_default().into()],
                 );
             }
-            // If reloading fails, the stale copy only makes the next step repeat a scan.
+            // If reloading fails, the cached progress stays stale, which only makes the next step repeat a
+            // scan.
             let _ = self.reload_progress();
         }
         self.arm_archiving();

@@ -70,8 +70,8 @@ interface RecipientRow extends RecipientKeys {
    */
   readonly instance?: string | undefined;
   /**
-   * The round in which the backend's current recipient was created. The backend has the topics that were subscribed to
-   * in this round or later.
+   * The round (subscription generation) in which the backend's current recipient was created. The backend has the
+   * topics that were subscribed to in this round or later.
    */
   readonly firstRound: number;
   /** The number of topics that the backend should have: those subscribed to since `firstRound`. */
@@ -124,7 +124,8 @@ export class RecipientState {
     // Resubscribe everything if strangers may no longer trigger pushes. The invitation topic may have been subscribed
     // to without its allowlist key, which lets anyone wake the browser.
     const round = this.#row.round + Number(allowsAnybody(before) && !allowsAnybody(target));
-    // If push was disabled in between, `Unregister` must still be called first (PUSH-266).
+    // If push was disabled and the backend has not been told yet, `Unregister` must still be called before the new
+    // target is registered (PUSH-266).
     return this.#with({ target, round, problem: undefined, phase: phase === "stale" ? phase : "retargeted" });
   }
 
@@ -157,8 +158,8 @@ export class RecipientState {
   }
 
   /**
-   * Returns the state for the current time and Router instance. Starts a new round of subscriptions when the key epoch
-   * changes, and after a restore, when the Router may have lost track of which topics to watch.
+   * Returns the state for the current time and Router instance. Causes all subscriptions to be recreated when the HMAC
+   * key epoch changes, and after a restore from backup, when the Router may have lost track of which topics to watch.
    */
   observed(nowMs: number, routerInstance: string | undefined): RecipientState {
     const before = this.#row;

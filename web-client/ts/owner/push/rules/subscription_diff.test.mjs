@@ -6,8 +6,8 @@ import { RecipientState } from "./recipient_state.ts";
 import { SubscriptionDiff } from "./subscription_diff.ts";
 
 /**
- * Returns the next batch for a recipient that was registered in round 1 and is now in round 2. The listing covers every
- * topic except `z`.
+ * Returns the next batch of subscription changes for a recipient that was registered in round (subscription generation)
+ * 1 and is now in round 2. Every topic except `z` is within the update's scope.
  */
 function batchOf(listed, stored, row, capacity = Infinity) {
   const diff = new SubscriptionDiff({

@@ -13,17 +13,20 @@ const CHANGES_MAX = 1_000;
 export interface Batch {
   readonly adds: readonly TopicWithKey[];
   readonly removes: readonly string[];
-  /** The rounds to store if the call succeeds. */
+  /** Each affected topic's new round (subscription generation), to be stored if the call succeeds. */
   readonly changes: readonly RoundChange[];
   /** The net change in the number of subscriptions if the call succeeds. */
   readonly growth: number;
-  /** The number of listed topics that do not fit within the capacity. */
+  /** The number of wanted topics that do not fit within the estimated subscription limit. */
   readonly overCapacity: number;
-  /** The capacity to try next if the deployment rejects this batch as too large. */
+  /** The lower estimate of the subscription limit to try next if the deployment rejects this batch as too large. */
   readonly smallerCapacity: number;
 }
 
-/** The difference between a listing and the stored subscriptions, which shrinks as successful calls are recorded. */
+/**
+ * The difference between the wanted push subscriptions and the stored ones, which shrinks as successful calls are
+ * recorded.
+ */
 export class SubscriptionDiff {
   readonly #listing: TopicListing;
   readonly #listed: ReadonlySet<string>;
@@ -36,14 +39,17 @@ export class SubscriptionDiff {
   }
 
   /**
-   * Returns the topics whose rounds the listing did not include. Read those from the store and pass them to
-   * {@link record} before calling {@link next}.
+   * Returns the topics whose stored round (the generation in which they were subscribed to) is not known yet. Read
+   * those rounds from the store and pass them to {@link record} before calling {@link next}.
    */
   missingRounds(state: RecipientState): string[] {
     return [...this.#listed, ...this.#unconfirmed(state)].filter((topic) => !this.#rounds.has(topic));
   }
 
-  /** Records rounds that were read from the store or written to it. */
+  /**
+   * Records the topics' rounds (the generations in which they were subscribed to), as read from the store or written to
+   * it.
+   */
   record(changes: Iterable<RoundChange>): void {
     for (const [topic, round] of changes) {
       if (round === undefined) this.#rounds.delete(topic);
@@ -92,7 +98,8 @@ export class SubscriptionDiff {
   }
 
   /**
-   * Returns the listing's topics that were part of a call with no response, so the backend may or may not have them.
+   * Returns the topics in this update's scope that were part of a call with no response, so the backend may or may not
+   * have subscriptions for them.
    */
   #unconfirmed(state: RecipientState): string[] {
     return state.row.unsure.filter((topic) => this.#listed.has(topic) || this.#listing.covers(topic));

@@ -7,7 +7,10 @@
 /** The round (a generation counter) in which each topic was last subscribed to. */
 export type Rounds = ReadonlyMap<string, number>;
 
-/** A topic's new round, or `undefined` if the topic loses its subscription. */
+/**
+ * A topic with its new round (the generation in which it is subscribed to), or with `undefined` if the topic loses its
+ * subscription.
+ */
 export type RoundChange = readonly [topic: string, round: number | undefined];
 
 /** A topic and its HMAC key, in base64url. */
@@ -17,8 +20,11 @@ export type TopicWithKey = readonly [topic: string, key: string | undefined];
 export interface TopicListing {
   /** The topics that should have a subscription, most important first. */
   readonly listed: readonly TopicWithKey[];
-  /** Returns whether the listing is authoritative for `topic`. A covered topic that is not listed is unsubscribed. */
+  /**
+   * Returns whether `topic` is within this update's scope. A topic that is in scope but not in `listed` is
+   * unsubscribed.
+   */
   covers(topic: string): boolean;
-  /** The stored subscriptions of the covered topics. */
+  /** The stored subscriptions of the topics within this update's scope (see `covers`). */
   readonly stored: Rounds;
 }

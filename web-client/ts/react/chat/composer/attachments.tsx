@@ -31,7 +31,7 @@ interface ThumbnailProps {
 
 function Thumbnail({ file, show }: ThumbnailProps): ReactNode {
   const [state, setState] = useState<"small" | "enlarged" | "failed">("small");
-  // Falls back to the generic file icon. The file can still be sent.
+  // If the picture cannot be drawn, render nothing so that the generic file icon shows. The file can still be sent.
   if (state === "failed") return null;
   const name = safeFileName(file.name);
   const source: PictureSource = (_signal, draw) => draw(file);

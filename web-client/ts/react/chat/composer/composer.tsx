@@ -110,7 +110,8 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
         ))}
         <Attachments files={draft.files} onChange={setFiles} show={show} />
       </div>
-      {/* These hints are outside the tray, because the tray scrolls and could hide them. */}
+      {/* These hints are outside the scrolling list of unsent posts and attachments, where they could scroll out of
+          view. */}
       {draft.files.length > 1 && <p className="conclave-hint">{words.attached(draft.files.length)}</p>}
       {draft.files.some(mayHaveLocation) && <p className="conclave-hint">{words.sentUnchanged}</p>}
       {refusals && <RefusedFiles refusals={refusals} show={show} />}

@@ -92,8 +92,8 @@ export class DraftSync {
   flush(): Promise<void> {
     return this.#queue.run(this.#key, async () => {
       if (this.#stored.kind === "unread" || this.isSaved) return;
-      // Expected: the store rejects the new text that the user has typed since submitting. That must not hold up the
-      // post, so delete the saved draft instead.
+      // Expected: saving the text that the user has typed since submitting can fail. That must not hold up the post, so
+      // delete the saved draft instead.
       await this.#write(this.#field.get()).catch(() => this.#write(undefined));
     });
   }
@@ -115,8 +115,8 @@ export class DraftSync {
     // If the user started typing before the saved text was restored, keep both.
     if (before.kind === "unread" && found !== undefined) this.#field.restore(joinDrafts(found, typed));
     else if (isSameDraft(found, typed)) this.#field.onSaved();
-    // No other tab has written, so the field still holds the latest text. Its write either failed or was waiting for
-    // this read.
+    // No other tab has saved a draft, so the field still holds the latest text. Save that text now, because the earlier
+    // attempt either failed or was waiting for this read.
     else if (isSameDraft(found, before.draft)) await this.#write(typed);
     else this.#field.restore(found);
   }

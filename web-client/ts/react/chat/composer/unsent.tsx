@@ -1,6 +1,6 @@
 /**
- * Shows a post that has been submitted but has no row yet, with its progress or error and the actions available to the
- * user.
+ * Shows a post that the user has submitted but that is not in the timeline yet, with its progress or error and the
+ * actions available to the user.
  */
 import type { ReactNode } from "react";
 import { hasCode } from "../../../rules/errors.js";

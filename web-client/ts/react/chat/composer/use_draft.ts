@@ -18,7 +18,8 @@ export interface SenderProps {
   readonly address: Address;
   readonly writing: Writing;
   /**
-   * Returns the rows that a new post may list as seen by the user, or `undefined` while the conversation is loading.
+   * Returns the timeline rows that a new post may record as seen by its author, or `undefined` while the conversation
+   * is loading.
    */
   readonly getShown: () => readonly Row[] | undefined;
   readonly send: ConversationActions["send"];
@@ -58,8 +59,8 @@ export function useSavedDraft(address: Address): [Draft, DraftStore] {
 }
 
 /**
- * Returns whether the draft holds a pending or just-stored reply to `row` from an app card. Unlike `useDraft`, it does
- * not re-render its component on every keystroke.
+ * Returns whether the draft holds a pending or just-stored reply to `row` that was sent from an app card (a data part
+ * that the app renders with reply buttons). Unlike `useDraft`, it does not re-render its component on every keystroke.
  */
 export function useHasReplied(store: DraftStore, row: Row): boolean {
   const get = (): boolean => store.get().hasRepliedTo(row);

@@ -41,8 +41,8 @@ function useContacts(rows: readonly Row[]): readonly Contact[] {
   // After a failed read, trust no contacts, because the stale list may not reflect a recent block.
   const { contacts } = snapshot.error === undefined ? snapshot : LOADING;
 
-  // Posting, in this or another conversation, makes all its members known without firing an event. Reload the contacts
-  // when the status of a picture's author may have changed.
+  // When the user posts to a conversation, all of its members become known contacts, but no event reports this. Reload
+  // the contacts whenever a picture's author may have become known that way.
   const known = knownAgents(contacts);
   const lastInDoubt = pictures.findLast(({ author }) => !known.has(author))?.key;
   const hasPosted = rows.some(({ author, status }) => author === endpoint?.address && status !== "waiting");

@@ -134,7 +134,8 @@ const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, show
 
   const summary = useRef<HTMLElement>(null);
   const reply = useStableCallback((body: string | Content) => {
-    // An app may call this late, for example after a dialog, when the card has already been replaced.
+    // An app may call `reply` late, for example after a confirmation dialog, by which time the card may have been
+    // replaced.
     if (!canReply || summary.current === null) return;
     // The pressed button is about to be removed or disabled, so move the focus.
     summary.current.focus({ preventScroll: true });

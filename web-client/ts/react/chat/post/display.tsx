@@ -1,6 +1,6 @@
 /**
- * Renders a post's content and marks as computed by `displayOf`. It makes no decisions of its own, so the chat always
- * agrees with the report on an export.
+ * Renders a post's content and its marks (notes and warnings on how it could be misread), as computed by `displayOf`.
+ * It makes no decisions of its own, so the chat always agrees with the verification report for an exported history.
  */
 import { type ReactNode, useContext } from "react";
 import type { PostMark } from "../../../rules/display/types.js";
@@ -13,8 +13,9 @@ import { Parts } from "./parts.js";
 import type { Presenter } from "../presenter.js";
 
 /**
- * The CSS class, and so the severity, of each kind of mark. Honest posts routinely cross and overtake each other, so
- * those marks are only hints; as alerts, they would teach users to ignore alerts.
+ * The CSS class, and so the severity, of each kind of mark (a note or warning shown beside a post). Posts that honest
+ * members write at the same time routinely end up out of order, so the marks for that are only hints; as alerts, they
+ * would teach users to ignore alerts.
  */
 const MARK_CLASSES: Record<PostMark["kind"], string> = {
   "other-posts": "conclave-alert",
@@ -29,8 +30,9 @@ const MARK_CLASSES: Record<PostMark["kind"], string> = {
 };
 
 /**
- * Returns the CSS class for a mark. `unchecked` is only a hint on an uncertified post: after time offline, the newest
- * posts are shown first, and cannot be checked until the earlier ones arrive.
+ * Returns the CSS class for a mark (a note or warning shown beside a post). On an uncertified post, `unchecked` is only
+ * a hint: after time offline, the newest posts are shown first, and what their authors had seen cannot be checked until
+ * the earlier posts arrive.
  */
 function classOf(kind: PostMark["kind"], { status }: Row): string {
   return kind === "unchecked" && status !== "certified" ? "conclave-hint" : MARK_CLASSES[kind];
@@ -61,14 +63,15 @@ function Quote({ row: { quotation }, members, onGoTo, show }: DisplayProps): Rea
 }
 
 /**
- * Renders a post's bubble and its marks. Everything that the author wrote is inside the bubble and the marks are
- * outside, so no text can imitate a mark.
+ * Renders a post's bubble and its marks (notes and warnings on how it could be misread). Everything that the author
+ * wrote is inside the bubble and the marks are outside, so no text can imitate a mark.
  */
 export function Display(props: DisplayProps): ReactNode {
   const { row, show } = props;
   const author = row.mine ? undefined : show.name(row.from);
   const formatsText = useContext(RenderTextContext) !== undefined;
-  // Deduplicate by text, because several `disguise` marks can have the same wording.
+  // Deduplicate the post's warnings by their text, because different kinds of spoofing (`disguise` marks) can have the
+  // same wording.
   const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, author), mark.kind]));
   return (
     <>

@@ -12,8 +12,8 @@ import type { Presenter } from "../presenter.js";
 import { Alert, Button, useTask } from "../task.js";
 
 /**
- * Matches the common media types, which the chat does not display. It displays every other type, because an author
- * could hide a message in it, and the report on an export quotes it.
+ * Matches the common media types, for which the chat shows no type label on a file. Any other type is spelled out,
+ * because an author could hide a message in it, and the verification report for an exported history quotes it.
  */
 const COMMON_TYPE =
   /^(?:|text\/(?:csv|plain)|image\/(?:gif|jpeg|png|webp)|application\/(?:json|octet-stream|pdf|zip|vnd\.openxmlformats-officedocument\.(?:spreadsheetml\.sheet|wordprocessingml\.document)))$/;
@@ -21,8 +21,8 @@ const COMMON_TYPE =
 interface FileCardProps {
   readonly file: Pick<FilePart, "name" | "size" | "type">;
   /**
-   * Whether this is the caption of a picture. A caption has no border of its own, so its size line labels the file as a
-   * picture.
+   * Whether this file card is the caption below a picture. If so, the word "Picture" is added to the file's size,
+   * because a caption has no border to set it apart from the post's text.
    */
   readonly isCaption?: boolean;
   /** A thumbnail to show instead of the file icon. */
@@ -72,7 +72,8 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: P
     const blob = await endpoint?.download(file, { signal, onProgress });
     if (blob === undefined) return;
     saveFile(blob, file.name);
-    // The report on an export shows a picture whatever its name, so the chat does the same once it has the bytes.
+    // The verification report for an exported history shows a picture whatever its file name, so the chat does the same
+    // once it has the bytes.
     if (checkPicture(await bytesOf(blob)) === "picture") askPicture();
   }
   const name = safeFileName(file.name);

@@ -3,8 +3,8 @@ import type { ReactNode } from "react";
 import { linkedBlocks, type TextRun } from "../../../rules/content/links.js";
 
 /**
- * Renders a run of plain text or a link. Links deliberately have no `dir`, which would order the surrounding words
- * differently from the report on an export.
+ * Renders a run of plain text or a link. Links deliberately have no `dir` attribute, because it could display the
+ * surrounding words in a different order from the verification report for an exported history.
  */
 function drawRun({ text, isLink }: TextRun, index: number): ReactNode {
   if (!isLink) return text;

@@ -14,7 +14,8 @@ import { useHasLasted } from "../use_has_lasted.js";
 export function useIsOverdue(row: RowHeader | undefined): boolean {
   const endpoint = useReadable();
   const isUncertified = endpoint !== undefined && row?.progress !== undefined;
-  // Estimate: this time only affects what is displayed.
+  // Estimate: `now()` may only approximate the server's clock, which is acceptable because it only affects what is
+  // displayed.
   const delayMs = isUncertified ? overdueInMs(endpoint.now(), timesOf(row).time) : Infinity;
   return useHasLasted(isUncertified ? row.key : undefined, delayMs);
 }

@@ -30,8 +30,9 @@ export function threadsOf(rows: readonly Row[]): ReadonlyMap<string, Thread> {
 }
 
 /**
- * Returns whether the chat's app cards accept replies. They do not after a dishonest author has changed posts, because
- * any card may have replaced the one that the user read.
+ * Returns whether the user can reply from the chat's app cards (data parts that the app renders with reply buttons).
+ * Replies are disabled after a dishonest author has changed posts, because any card may have replaced the one that the
+ * user read.
  */
 export const takesReplies = (writing: Writing, { changedRows }: Pick<ConversationSnapshot, "changedRows">): boolean =>
   writing === "open" && changedRows.length === 0;

@@ -10,15 +10,18 @@ import { type Anchor, lastSettledOf } from "../../../conversations/rules/shown.j
 import type { Row } from "../../../conversations/rules/types.js";
 import type { SavedDraft } from "./saved_draft.js";
 
-/** The space reserved for a post's context and framing, assuming that the context lists 64 hashes. */
+/**
+ * The bytes reserved in a post for JSON framing and for its context (the part that records which posts the author had
+ * seen), assuming that the context lists 64 hashes.
+ */
 const CONTEXT_BYTES = 3_500;
 
 /** The space that a file part takes in a post, excluding its name and media type. */
 const FILE_PART_BYTES = 320;
 
 /**
- * How many stored card replies a draft remembers. If the user leaves the chat, a send can finish before its reply has a
- * row, so the draft tracks the last few itself.
+ * How many replies sent from app cards a draft remembers after they are stored. If the user leaves the chat, a send can
+ * finish before its reply appears in the timeline, so the draft tracks the last few itself.
  */
 const REPLIED_MAX = 16;
 
@@ -28,7 +31,7 @@ export interface CardReply {
   readonly body: string | Content;
 }
 
-/** A post that has been submitted from the message field or an app card, but has no row yet. */
+/** A post that has been submitted from the message field or an app card, but is not in the timeline yet. */
 export interface UnsentPost {
   readonly id: number;
   readonly text: string;
@@ -40,7 +43,7 @@ export interface UnsentPost {
   /** For a restored draft, the last post that counts as seen by the author. Later rows in `shown` are ignored. */
   readonly reachedUpTo?: Anchor | undefined;
   readonly state:
-    | { readonly kind: "sending" /** From 0 to 1, once an upload has begun. */; readonly uploaded?: number }
+    | { readonly kind: "sending" /** The upload's progress, from 0 to 1. */; readonly uploaded?: number }
     | { readonly kind: "failed"; readonly error: unknown };
 }
 
@@ -72,7 +75,10 @@ export class Draft {
   readonly unsent: readonly UnsentPost[];
   readonly #field: Field;
   readonly #nextId: number;
-  /** The hashes of the posts whose card replies were stored most recently. */
+  /**
+   * The hashes of the posts that the user most recently replied to from an app card, recorded once each reply is
+   * stored.
+   */
   readonly #replied: readonly string[];
 
   constructor(field = EMPTY, unsent: readonly UnsentPost[] = [], nextId = 0, replied: readonly string[] = []) {
@@ -185,8 +191,8 @@ export class Draft {
     if (post?.state.kind !== "failed") return this;
     if (post.reply) return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
     const text = [post.text, this.text].filter((part) => part !== "").join("\n");
-    // Use the older context, so that the merged text does not claim to have seen a post that arrived after either half
-    // was started.
+    // Keep the older of the two records of what the user had seen, so that the merged text does not claim to answer a
+    // post that arrived after either half was started.
     const { shown, reachedUpTo } = isOlder(this.#field, post) ? this.#field : post;
     const field = { text, files: [...post.files, ...this.files], shown, reachedUpTo };
     return new Draft(field, this.#without(id), this.#nextId, this.#replied);

@@ -112,11 +112,12 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
 
 /**
  * Returns the banner for a conversation that is stuck behind a post that a retired device proposed but never signed.
- * The message field stays available, because the others can still read new posts and a witness can date them. Otherwise
- * a member could stop the user from cancelling a deal by signing out.
+ * The message field stays available, because the other members can still read new posts, and a witness (an
+ * always-online program that is a member) can record when the backend received them. Otherwise a member could stop the
+ * user from cancelling a deal by signing out.
  *
- * This uses `isAwaited`, which has a grace period. `isStopped` would trigger too early, because the retired device's
- * signature may still be in flight.
+ * This uses the member's `isAwaited` flag, which has a grace period. `isStopped` would trigger too early, because the
+ * retired device's signature may still be in flight.
  */
 function stopNotice({ members }: ConversationSnapshot): Notice | undefined {
   const retired = partiesOf(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
@@ -133,8 +134,8 @@ export function isFinal(facts: ChatFacts): boolean {
 }
 
 /**
- * Returns how many of the awaited members the proposed post still needs, or `undefined` unless it needs only some of
- * them.
+ * Returns how many more members the proposed post needs for its current step, if that is fewer than the `awaited`
+ * members. Otherwise returns `undefined`.
  */
 function enoughOf({ rows }: ConversationSnapshot, awaited: number): number | undefined {
   const post = rows.find(({ author, progress }) => progress?.signedBy.includes(author))?.progress;
@@ -158,8 +159,8 @@ const awaitedOf = ({ members }: ConversationSnapshot): Party[] =>
   partiesOf(members.filter(({ isAwaited }) => isAwaited));
 
 /**
- * Returns the banner that explains why posts are not being certified right now. Each cause accounts for those checked
- * after it, so only the first is reported.
+ * Returns the banner that explains why posts are not being certified right now. Only the first cause found is reported,
+ * because it also explains the later ones: being offline, for example, explains a wait for other members.
  */
 function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefined {
   const { status } = connection;
@@ -208,7 +209,10 @@ function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Not
   return isFull ? [{ kind: "full" }] : [];
 }
 
-/** Returns the banners warning that the user's next post would get a mark. The user must learn this before writing. */
+/**
+ * Returns the banners that tell the user that their next post would be shown with a caveat, such as that they had not
+ * seen some earlier posts. The user must learn this before writing.
+ */
 function markWarnings(facts: ChatFacts): Notice[] {
   if (writingOf(facts) !== "open") return [];
   const { changedRows, gap } = facts.view;
@@ -270,8 +274,8 @@ export function offersBlock(facts: ChatFacts): boolean {
  * Whether the user can write and send in a chat.
  *
  * - `open`: the user can write and send.
- * - `early`: the user can write but not yet send, because a reload would lose the post, or it would get a mark for rows
- *   that are still loading.
+ * - `early`: the user can write but not yet send, because a reload would lose the post, or because the post would state
+ *   that the user had not seen the posts that are still loading.
  * - `closed`: no post can be sent, or it would follow rows that the user has not seen.
  */
 export type Writing = "open" | "early" | "closed";

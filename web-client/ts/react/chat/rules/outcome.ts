@@ -45,7 +45,8 @@ export interface OutcomeFacts {
   /** Whether no post can be certified in this chat, however long the user waits. */
   readonly isFinal: boolean;
   /**
-   * Whether the post must wait until another, already proposed post is certified. Its own author may well be online.
+   * Whether this post must wait until another, already proposed post is certified. If so, the delay does not imply that
+   * this post's author is offline.
    */
   readonly isQueued?: boolean;
   readonly noticed?: NoticedWait;
@@ -100,8 +101,8 @@ export function outcomeOf(row: Row, facts: OutcomeFacts, isOverdue: boolean): Ou
   // long ago.
   if (!isOwn && progress.stage === "sent" && row.receivedAt === undefined) return { kind: "sent" };
   const members = awaitedBy(progress, facts);
-  // Include the names even if a banner shows them. Without them, the status would suggest that staying online is
-  // enough.
+  // Name the awaited members even if a banner already does. Otherwise the status would suggest that the user only has
+  // to stay online for the post to be certified.
   if (isOwn && row.needsAuthor && !facts.noticed?.asksToComeBack)
     return members.length > 0 ? { kind: "waitsThenNeedsYou", members } : { kind: "needsYou" };
   if (members.length === 0 || areNoticed(members, facts)) return { kind: "sent" };

@@ -30,8 +30,8 @@ export function signersOf({ entry, progress }: Pick<Row, "entry" | "progress">):
 }
 
 /**
- * Returns how many members must sign a post. That depends on its position, so the result is `undefined` until the post
- * is proposed.
+ * Returns how many members must sign a post, or `undefined` until the post is proposed. The number depends on the
+ * post's position, because a conversation's first post needs every member.
  */
 export function quorumOf({ entry, progress }: Row, members: number): number | undefined {
   if (entry !== undefined) return signersNeeded(members, entry.position === 0);

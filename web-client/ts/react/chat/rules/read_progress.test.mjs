@@ -11,7 +11,7 @@ const own = (key, status) => row(key, { mine: true, isUnread: false, status });
 const ROWS = [row("a", { isUnread: false }), row("b"), row("c"), row("d")];
 const keysOf = (rows) => rows.map(({ key }) => key).join("");
 
-/** Simulates the browser reporting on each unseen row, with only the rows in `hashes` on screen. */
+/** Simulates the browser's visibility report for each unseen row, with only the rows in `hashes` on screen. */
 function look(progress, rows, hashes) {
   const sightings = progress.unseenOf(rows).map(({ hash }) => ({ hash, isOnScreen: hashes.includes(hash) }));
   return progress.see(rows, sightings);

@@ -15,8 +15,9 @@ export interface Sighting {
  * The stage of the user's visit to a chat.
  *
  * - `away`: the chat is not on screen.
- * - `returning`: the chat is on screen again, and has had no unread row since.
- * - `reading`: the chat has had an unread row, or the user has posted. The "New" divider no longer moves.
+ * - `returning`: the chat is back on screen, but has not contained an unread row since it came back.
+ * - `reading`: the chat has contained an unread row during this visit, or the user has posted. The "New" divider no
+ *   longer moves.
  */
 type Phase = "away" | "returning" | "reading";
 

@@ -31,8 +31,8 @@ interface Anchor {
 }
 
 /**
- * The position to preserve when a size changes: the end, a scroll anchor, or a `stop`, which follows the end until its
- * element reaches the top edge.
+ * The reading position to preserve when the timeline or its content is resized: the end, a scroll anchor, or a `stop`,
+ * which scrolls with new posts only until its `element` reaches the top edge.
  */
 type Place = { readonly kind: "end" } | { readonly kind: "stop"; readonly element: HTMLElement } | Anchor;
 
@@ -88,8 +88,8 @@ export class Scroller {
   }
 
   /**
-   * Follows new posts only as far as keeps `element` on screen. If the user has scrolled further up, the position does
-   * not change.
+   * Limits auto-scrolling to new posts, so that `element` stays on screen. If the user has scrolled further up, the
+   * position does not change.
    */
   stopAt(element: HTMLElement): void {
     this.#takeScroll();

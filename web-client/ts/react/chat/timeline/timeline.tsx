@@ -38,7 +38,8 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
   }, [view.members, own]);
   const outcomeFacts = useMemo(() => ({ own, members: view.members, isFinal }), [own, view.members, isFinal]);
-  // Uncertified posts get separate objects, so that a new banner or proposal does not re-render every post.
+  // Only uncertified posts receive the facts about banners and proposals, in objects of their own, so that a change to
+  // either does not re-render every post.
   const { namesAwaited, asksToComeBack } = props.noticed;
   const waitingFacts = useMemo(
     () => ({ ...outcomeFacts, noticed: { namesAwaited, asksToComeBack } }),

@@ -7,7 +7,7 @@ import type { Scroller } from "./scroller.js";
 
 /**
  * Returns a function that scrolls to the post with a given hash, loading older pages as needed. The number of pages is
- * bounded, because a view quotes only posts that it has already read.
+ * bounded, because a view quotes only posts that it has already read from the store.
  */
 export function useGoTo(
   view: ConversationSnapshot & ConversationActions,

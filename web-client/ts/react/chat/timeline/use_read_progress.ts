@@ -36,8 +36,9 @@ export interface ReadProgressState {
   readonly goToMissed: () => Promise<void>;
   readonly dismissMissed: () => Promise<void>;
   /**
-   * Calls the view's `send`, after removing unseen rows from `shown` again. No row appears unread while the store is
-   * being checked, so an earlier `getShown` result may include too many.
+   * Calls the view's `send`, after removing any rows that the user has not seen from the `shown` option. `getShown`
+   * already does this, but its result may include too many rows if it was called while the store was still being
+   * verified, when no row appears unread.
    */
   readonly send: ConversationActions["send"];
   readonly firstNew: string | undefined;
@@ -114,7 +115,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     if (isLoadingUnread) update(latest.current.reopen());
   }, [isLoadingUnread, update]);
 
-  // The remaining unread posts may all be above the loaded rows.
+  // If the conversation has unread posts but none of the loaded rows is unread, they are all in older pages.
   const isRestAbove = unread > 0 && !progress.isAway && !rows.some(({ isUnread }) => isUnread);
   const seen = useMemo(() => (isRestAbove ? rows : progress.seenOf(rows)), [isRestAbove, progress, rows]);
   const log = useEndpoint()?.log;
@@ -140,7 +141,8 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     scroller,
     isLoadingUnread,
     getShown,
-    // At the end of the timeline, only the surrounding page can be hiding posts, and our button could not reveal them.
+    // If the timeline is scrolled to the end, posts can be out of view only because of the surrounding page. The "new
+    // posts" button could not reveal those, so do not count them.
     unseenBelow: scroller?.isAtEnd ? 0 : progress.countBelow(rows),
     missed: firstMissed && { canDismiss: dismissible.length > 0 },
     goToMissed: async () => firstMissed && scroller?.goTo(rows.indexOf(firstMissed), "start"),

@@ -8,16 +8,16 @@ import { ModelSetup } from "./ModelSetup.tsx";
 import { Action } from "./parts.tsx";
 
 /**
- * Renders the assistant's text-only posts as Markdown. Other authors' posts stay unformatted, because Markdown can hide
- * signed words. The text above a proposal card needs no formatting.
+ * Renders the assistant's text-only posts as Markdown. Other authors' posts stay unformatted, because Markdown could
+ * hide part of the text that they signed. The text above an order proposal needs no formatting.
  */
 function renderText({ text, row }: PostText) {
   return row.from === ASSISTANT && row.parts.length === 1 && <Markdown text={text} />;
 }
 
 /**
- * Returns the user's latest message if the assistant has received it but not yet replied. A Yes or No on a proposal
- * card is ignored, because its reply has no draft.
+ * Returns the user's latest message if the assistant has received it but not yet replied. Pressing Yes or No on an
+ * order proposal does not count, because the model writes no draft in reply to it.
  */
 function findUnanswered(rows: readonly Row[]) {
   const latest = rows.findLast(({ mine, quotation }) => mine && quotation === undefined);

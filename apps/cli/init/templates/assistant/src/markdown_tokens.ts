@@ -56,8 +56,8 @@ export function parseMarkdown(text: string): Token[] {
   for (const [index, token] of tokens.entries()) {
     if (token.type === "link_open") opening = index;
     if (token.type !== "link_close") continue;
-    // Remove a link to `https://bank.ex` that is directly followed by `ample/login`, because it would look like a link
-    // to a longer URL.
+    // Do not render a link whose URL runs straight into the following text. A link to `https://bank.ex` followed by
+    // `ample/login` would look like a link to a longer URL.
     const showsUrl = /^https?:\/\//i.test(tokens.slice(opening, index).map(textOf).join(""));
     if (showsUrl && continuesWord(tokens, index + 1)) tokens[opening].hidden = token.hidden = true;
   }

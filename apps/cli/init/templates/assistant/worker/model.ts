@@ -20,8 +20,8 @@ If the user wants to order something, call propose_order. The app then asks the 
 You cannot place orders yourself, so never say that you have.`;
 
 /**
- * Returns whether the text is a single line without hidden characters. If an item is disguised in some other way, the
- * chat shows a warning instead of the proposal card.
+ * Returns whether the text is a single line without hidden characters. If the name of an item to order contains other
+ * misleading characters, the chat shows a warning instead of the proposal card.
  */
 const isPlainLine = (text: string) => !/[\r\n]/.test(text) && markHidden(text) === text;
 

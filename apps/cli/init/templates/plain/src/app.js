@@ -8,8 +8,8 @@ import { SeenRows } from "./seen.js";
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const element = (id) => document.getElementById(id);
 
-// Anyone can send a link, and registering a name is permanent, so a name opens automatically only if the user chose it
-// on this page.
+// Open the agent named in the URL automatically only if the user has chosen that name on this page, because anyone can
+// send a link and registering a name is permanent.
 const choose = (chosen) => localStorage.setItem(`chosen:${chosen}`, "yes");
 const fields = element("start").elements;
 fields.name.value = name ?? fields.name.value;
@@ -53,8 +53,8 @@ function chat(endpoint) {
   element("other").textContent = `Open ${to}'s window`;
   element("other").href = `?${new URLSearchParams({ name: to, to: name })}`;
 
-  // The view's errors, such as full storage, are transient, so their alert is cleared by the next snapshot without an
-  // error.
+  // The conversation view's latest error. Such errors (full storage, for example) are transient, so the alert is
+  // cleared by the next snapshot without one.
   let passing;
   const showPassing = (error) => {
     if (error) showProblem(error);
@@ -70,15 +70,15 @@ function chat(endpoint) {
     showPassing(snapshot.error);
     seen.watch(snapshot.rows, element("posts").children, (rows) => {
       readOut("warning", warningOf(snapshot, seen.limit(snapshot.rows).length < snapshot.rows.length));
-      // `markRead` also covers older pages, so do not call it until their unread posts have been loaded.
+      // `markRead` also marks all older posts as read, so do not call it while some unread posts have not been loaded.
       if (snapshot.unread > 0 && snapshot.gap !== "unread") talk.markRead(rows).catch(showPassing);
     });
   };
   talk.subscribe(update);
   document.onvisibilitychange = () => update(talk.get());
 
-  // Each post records which rows its author had read when they started typing, so that nobody can slip in another post
-  // before a "yes".
+  // Each post records which posts its author had read when they started typing, so that nobody can change what a "yes"
+  // appears to answer by slipping in a post just before it.
   let shown = [];
   element("send").onbeforeinput = ({ target }) => {
     if (target.value === "") shown = seen.limit(talk.get().rows);
@@ -89,8 +89,8 @@ function chat(endpoint) {
     const field = element("text");
     const text = field.value;
     field.value = "";
-    // Apply the limit again: no row looks unread while the store is being verified, so the user may have seen fewer
-    // rows than it appeared at the first keystroke.
+    // Trim `shown` again to the rows that the user has actually seen. No row looks unread while the store is being
+    // verified, so the list taken at the first keystroke may be too long.
     talk.send(text, { shown: seen.limit(shown) }).catch((error) => {
       // Nothing was stored, so put the text back in the field.
       field.value ||= text;

@@ -1,10 +1,11 @@
-// Renders one post. An export shows a post's parts, the post that it replies to, and its marks, so the page must show
-// them too.
+// Renders one post. An export shows a post's parts, the post that it replies to, and its marks (notes and warnings), so
+// the page must show them too.
 
 import { textBlocks } from "@conclave/client";
 
 /**
- * The text for each kind of mark. What an author had seen is only their own claim, so none of these states it as fact.
+ * The text for each kind of mark (a note or warning on a post). Only the author knows which posts they had seen, so
+ * none of these texts states it as fact.
  */
 const MARKS = {
   "other-posts":
@@ -19,7 +20,10 @@ const MARKS = {
   disguise: "This post contains characters or data that could be misleading. Read it carefully.",
 };
 
-/** The marks that are shown as plain notes rather than highlighted, because they are common in honest conversations. */
+/**
+ * The kinds of mark on a post that are shown as plain notes rather than highlighted warnings, because they are common
+ * in honest conversations.
+ */
 const NOTES = ["crossed", "overtaking", "reordered", "no-context"];
 
 function make(tag, className, ...children) {
@@ -88,14 +92,15 @@ export function postItem(row, isChanged, members = []) {
       [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · "),
     ),
     // After the device has been offline, the newest posts appear first, without a `receivedAt`. They may have been
-    // certified long ago, so they get no waiting line.
+    // certified long ago, so do not show them as waiting for anyone.
     row.needsAuthor && (mine || receivedAt !== undefined) && waitLine(row, members),
   );
 }
 
 /**
- * Returns a warning that explains why the user's next post would get a mark, or that the recipient is not registered.
- * It is shown next to the message field, because the row concerned may be far above.
+ * Returns a warning if the recipient is not registered, or if the user's next post would be flagged to its readers, for
+ * example as written without seeing earlier posts. It is shown next to the message field, because the post concerned
+ * may be far above.
  */
 export function warningOf({ changedRows, gap, unregistered }, hasUnseen) {
   if (unregistered.length > 0)

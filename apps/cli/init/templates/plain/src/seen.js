@@ -27,8 +27,8 @@ export class SeenRows {
   }
 
   /**
-   * Returns the rows before the first unseen one, because a post that claims to have seen a row also claims all the
-   * rows above it.
+   * Returns the rows before the first one that the user has not seen, because a post that reports its author as having
+   * seen a row implies that they saw all the rows above it too.
    */
   limit(rows) {
     const end = rows.findIndex(({ hash }) => this.#unread.has(hash) && !this.#seen.has(hash));

@@ -26,8 +26,8 @@ const PAGE_ROWS: [u32; 3] = [4, 64, 256];
 struct Scan {
     /// The last key that was read, after which the scan resumes.
     after: Option<Key>,
-    /// Whether the scan may have missed a row before `after`, because a row was added during the scan, or was
-    /// chosen and then not loaded.
+    /// Whether the scan may have missed a row before `after`, because a row was added during the scan, or
+    /// because a conversation was given a cache slot but then not loaded.
     is_outdated: bool,
     /// The parties whose rows were skipped because they had reached their slot limit. `None` stands for all
     /// strangers.
@@ -40,7 +40,7 @@ pub(super) struct DueQueue {
     scan: Scan,
     /// The parties whose rows the last complete scan skipped because they had reached their slot limit.
     waiting: Vec<Option<Party>>,
-    /// Whether a conversation is due while all slots are taken.
+    /// Whether a conversation is due to be loaded but all cache slots are taken.
     is_full: bool,
     /// The time at which the queue should next be scanned.
     next_ms: Option<u64>,

@@ -96,8 +96,9 @@ impl CacheEntry {
             ..ReadTo::default()
         };
         let mut read_to = summary.as_ref().map_or(never_read, |summary| summary.read_to);
-        // An eviction would have overwritten the due time of 0 ("immediately"), so the engine must have been
-        // reset, possibly just after an envelope arrived.
+        // A due time of 0 ("immediately") is only stored while the conversation is cached, so the previous
+        // engine crashed without evicting it. An envelope may have arrived just before the crash, so treat
+        // the conversation as active now.
         if due.is_some_and(|due| due.at_ms == 0) {
             read_to.active_ms = now_ms;
         }
@@ -135,7 +136,7 @@ impl CacheEntry {
             }
             self.read_to.is_subscribed &= next.is_read && !has_moved;
             // Keep the old activity time, because storing the time of each envelope would rewrite the summary
-            // on every step. A reset counts as activity anyway.
+            // on every step. After a crash, the next load treats the conversation as just active anyway.
             let active_ms = self.summary.as_ref().map_or(0, |last| last.read_to.active_ms);
             next.read_to = ReadTo {
                 active_ms,
@@ -210,8 +211,8 @@ impl CacheEntry {
         })
     }
 
-    /// Returns whether the conversation's recent loads ended in resets (crashes), and the current load has
-    /// not yet proved stable.
+    /// Returns whether the conversation is suspected of crashing the process: its recent loads ended in
+    /// crashes, and the current load has not yet run long enough to clear it.
     pub(super) fn is_suspect(&self) -> bool {
         super::quarantine::is_suspect(self.due.tries)
     }
@@ -270,9 +271,10 @@ impl CacheEntry {
         let waited_ms = now_ms.saturating_sub(self.due.since_ms);
         // Using the time spent without progress as the next delay gives exponential backoff.
         let backoff = |(least_ms, most_ms)| now_ms + waited_ms.clamp(least_ms, most_ms);
-        // If the conversation is evicted before `quiet_at_ms`, its topic must be read once more. A recovering
-        // conversation backs off, because each load may send a catch-up request, and reading that back starts
-        // another quiet period.
+        // Members may publish without triggering a webhook until `quiet_at_ms`, so a conversation evicted
+        // before then must be reloaded to read its topic once more. A recovering conversation backs off,
+        // because each load may send a catch-up request, and reading that back counts as activity that would
+        // call for yet another reload.
         let recheck_ms = quiet_at_ms.max(if facts.is_recovering {
             backoff(WORK_BACKOFF_MS)
         } else {

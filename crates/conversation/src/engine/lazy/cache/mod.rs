@@ -154,8 +154,8 @@ impl ConversationCache {
         builder: &mut StepBuilder<'_>,
     ) {
         let entry = self.entries.get_mut(&id);
-        // If the engine failed to load a stored conversation first, `before` is wrong and the store rejects
-        // the whole commit.
+        // A conversation without a cache entry is assumed to be new. If it is in fact stored but was never
+        // loaded, `before` is wrong and the store rejects the whole commit.
         let [before, after] = match entry {
             Some(entry) => entry.replace_summary(summary),
             None => [None, summary],
@@ -234,7 +234,7 @@ impl ConversationCache {
         self.summaries.set_due(summary, due, builder);
     }
 
-    /// Starts a tick, and returns the conversations to load now.
+    /// Starts a tick (one round of the cache's periodic work), and returns the conversations to load now.
     pub(crate) fn begin_tick(&mut self) -> Vec<ConversationId> {
         self.scheduler.begin_tick(|id| self.entries.contains_key(id))
     }

@@ -1,9 +1,9 @@
 //! Keeps a conversation that crashes the process, for example by exhausting its memory, from causing a crash
 //! loop.
 //!
-//! Each scheduled load attempt is first counted in the store (`Due::tries`), and the count is cleared once the conversation has run for
-//! a while. A conversation with several uncleared attempts is a *suspect*. After too many, or if its rows are corrupt, it is
-//! *quarantined*: it is not scheduled again for a day.
+//! Each scheduled load attempt is first counted in the store (`Due::tries`), and the count is cleared once
+//! the conversation has run for a while. A conversation with several uncleared attempts is a *suspect*. After
+//! too many, or if its rows are corrupt, it is *quarantined*: it is not scheduled again for a day.
 
 use crate::engine::io::timing::DAY_MS;
 use crate::store::rows::Due;
@@ -18,19 +18,22 @@ const TRIES_MAX: u32 = 5;
 pub(super) enum Verdict {
     /// Load it on the next tick.
     Load,
-    /// Leave it in the queue, because another suspect is loaded.
+    /// Leave the conversation in the queue, because it is suspected of crashing the process and another such
+    /// conversation is already loaded.
     Postpone,
     /// Quarantine it.
     Quarantine,
 }
 
-/// Admits only one suspect at a time, so that the next crash identifies the conversation that causes it.
+/// Allows only one conversation that is suspected of crashing the process to be loaded at a time, so that the
+/// next crash identifies the culprit.
 pub(super) struct SuspectGate {
     is_occupied: bool,
 }
 
 impl SuspectGate {
-    /// Creates the gate for one tick. `is_occupied` is whether a suspect is already loaded.
+    /// Creates the gate for one round of scheduled loads. `is_occupied` indicates whether a conversation that
+    /// is suspected of crashing the process is already loaded.
     pub(super) fn new(is_occupied: bool) -> Self {
         SuspectGate { is_occupied }
     }

@@ -1,6 +1,7 @@
 //! Decides when the cache's next *tick* runs, and tracks the conversations that ticks load.
 //!
-//! A scheduled load takes two ticks. The first chooses the conversation and commits a load attempt, and the second loads it. The attempt therefore counts even if the load crashes the process.
+//! A scheduled load takes two ticks. The first chooses the conversation and commits a load attempt, and the
+//! second loads it. The attempt therefore counts even if the load crashes the process.
 
 use crate::engine::io::{StepBuilder, TimerId};
 use crate::values::ConversationId;
@@ -53,7 +54,7 @@ impl Scheduler {
         self.chosen.push(id);
     }
 
-    /// Starts a tick, and returns the conversations to load now.
+    /// Starts a tick (one round of the cache's periodic work), and returns the conversations to load now.
     pub(super) fn begin_tick(&mut self, is_loaded: impl Fn(&ConversationId) -> bool) -> Vec<ConversationId> {
         if self.is_closing() {
             return Vec::new();

@@ -68,8 +68,8 @@ struct Postponed {
 #[derive(Clone, Debug)]
 struct Requester {
     phase: Phase,
-    /// The furthest position that the member has requested, expressed as the number of items before it plus
-    /// one. Initially 0.
+    /// The furthest point in the history that the member has sent a catch-up request for, expressed as the
+    /// number of records and re-anchors before it plus one. Initially 0.
     furthest: u64,
     /// Rate-limits requests that do not advance beyond the furthest position requested so far.
     repeats: LeakyBucket,

@@ -138,8 +138,8 @@ impl Authoring {
         Resend::Now
     }
 
-    /// Drops the open proposal and cancels its resend timer, once its certificate is complete or the position
-    /// has changed.
+    /// Drops the open proposal and cancels its resend timer. Call this once the proposal has enough
+    /// signatures, or the conversation's head or anchor has changed.
     pub(super) fn close(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) {
         if self.take().is_some() {
             builder.cancel_timer(TimerId::Resend(id));

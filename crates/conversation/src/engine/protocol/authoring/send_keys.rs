@@ -7,8 +7,8 @@ use conclave_crypto::WireVersion;
 use crate::engine::io::SendKey;
 use crate::values::PostId;
 
-/// The fields of a post's intent that a repeated send with the same key does not supply, and that must match
-/// the original.
+/// The id and wire version of a post that was sent with an idempotency key. A repeated send with the same key
+/// reuses them, so that it produces the same post.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KeyedPost {
     pub(crate) post_id: PostId,

@@ -58,7 +58,8 @@ impl Conversation {
         self.show_wait(shared, builder);
     }
 
-    /// Queues the action-certified copy of each staged record whose copy was not queued before the restart.
+    /// Queues, for each staged record, the copy with its action certificate that must be sent to the other
+    /// members, unless that copy was already queued before the restart.
     pub(super) fn send_owed(&self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         for record_hash in resume.owed() {
             self.send_copy(record_hash, shared, builder);
@@ -149,12 +150,14 @@ impl Conversation {
             // be recreated.
             shared.outbox.discard(self.id(), builder);
         }
-        // The head's successor may be among the lost messages.
+        // Forget which records were applied early (without voting), because that assumed that the head's
+        // certified successor would be read next, and it may be among the lost messages.
         self.early.clear();
-        // A GENESIS cannot be certified without the local signature, so an empty conversation with no lock
-        // has nothing to request. A sleeping agent is never awake long enough to exhaust its retries, so it
-        // skips the request even with a lock, and acts immediately as `Task::SettleEmpty` would. It does keep
-        // a fully signed GENESIS, which it is about to stage.
+        // A GENESIS cannot be certified without the local signature, so an empty conversation with no locked
+        // action has no history to request. A sleeping agent skips the request even if an action is locked,
+        // because it is never awake long enough to exhaust its retries; it proceeds immediately as
+        // `Task::SettleEmpty` would. The exception is a GENESIS that is staged, or that every member has
+        // signed and so is about to be staged.
         let may_be_certified = self.voting.locked().is_some_and(|locked| {
             locked.is_staged() || locked.action_complete(&self.membership) || !shared.local.sleeps()
         });
@@ -214,8 +217,8 @@ impl Conversation {
 
     /// Handles the catch-up timer.
     pub(crate) fn retry_catch_up(&mut self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        // A sleeping agent never stays awake until its retries run out, so without settling early it would
-        // wait forever for an absent member.
+        // A sleeping agent is never awake long enough to exhaust its retries, so it ends catch-up as soon as
+        // a quorum has responded. Otherwise it would wait forever for an absent member.
         let early = shared
             .local
             .sleeps()
@@ -288,8 +291,8 @@ impl Conversation {
         }
     }
 
-    /// Sets the timer for resending the local re-anchor vote or staged successor, once catch-up has found the
-    /// end of the history.
+    /// Sets the timer for resending the local re-anchor vote, or the staged record that follows the head.
+    /// Used once catch-up has found the end of the history.
     pub(super) fn schedule_retry(&self, builder: &mut StepBuilder<'_>) {
         let Some(run) = self.recovery.run() else { return };
         let at_ms = builder.now_ms + run.retry_delay_ms(builder.randomness);

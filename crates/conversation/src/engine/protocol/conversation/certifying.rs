@@ -80,9 +80,9 @@ impl Conversation {
         }
     }
 
-    /// Queues the action-certified copy that a member must send for each record it stages. Does nothing if
-    /// the record is no longer in memory, because then it was dropped with its anchor or the history has
-    /// moved on.
+    /// Queues a copy of a staged record with its action certificate, which each member must send for every
+    /// record that it stages. Does nothing if the record is no longer in memory, because then either the
+    /// conversation has switched to another anchor or later records have been certified.
     pub(super) fn send_copy(
         &self,
         record_hash: &RecordHash,
@@ -243,8 +243,8 @@ impl Conversation {
         shared: &mut Shared,
         builder: &mut StepBuilder<'_>,
     ) -> Result<(), Ignored> {
-        // After voting to leave an anchor, never store a local durability vote under it, not even one inside
-        // a certificate.
+        // Once the local agent has voted to re-anchor, it must not store its own durability vote under the
+        // old anchor, even if that vote arrives inside another member's certificate.
         let is_allowed =
             |vote: &&VerifiedEvidence| !self.candidates.is_leaving() || *vote.signer() != shared.local_id;
         let votes: Vec<VerifiedEvidence> = verified.votes().iter().filter(is_allowed).cloned().collect();
@@ -276,8 +276,9 @@ impl Conversation {
         Ok(())
     }
 
-    /// Returns whether missed records may currently be applied early, without signing or voting for them. If
-    /// a quorum requires every member, no record can have been missed.
+    /// Returns whether records that the other members certified without the local agent may currently be
+    /// applied directly, without signing or voting for them. No such record can exist if a quorum requires
+    /// every member.
     pub(crate) fn may_apply_early(&self) -> bool {
         !self.membership.needs_everybody()
             && self.has_begun()

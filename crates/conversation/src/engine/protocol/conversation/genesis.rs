@@ -52,8 +52,8 @@ impl Conversation {
         if genesis.post_intent.author_agent_id != sender {
             return Err(Ignored::ForeignProposal);
         }
-        // A genuine local post is stored together with its conversation, so it cannot belong to an unknown
-        // one.
+        // The local agent stores a conversation together with its own first post, so a proposal in its name
+        // for an unknown conversation cannot have come from this store.
         if sender == shared.local_id {
             return Err(Ignored::NotOurPost);
         }

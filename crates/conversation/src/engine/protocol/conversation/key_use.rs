@@ -30,7 +30,8 @@ pub(crate) fn proves_other_use(
         Plaintext::Notice(post) => return outer.sender == local_id && is_foreign(post),
         Plaintext::Evidence(_) => return false,
     };
-    // The proposal may have expired unread, so a record of the post counts too.
+    // The post's proposal may have expired before we read it, so a record that contains the post also counts
+    // as proof that the key is in use elsewhere.
     let record = match packet {
         DirectPacket::ActionProposal(proposal) => {
             return outer.sender == local_id && is_foreign(proposal.action.post_intent());

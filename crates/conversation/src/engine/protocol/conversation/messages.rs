@@ -43,8 +43,8 @@ impl Conversation {
             return self.on_fenced(sender, plaintext, shared, builder);
         }
         let taken = self.on_recovered(sender, plaintext, shared, builder);
-        // Duplicates must not resume resends, or two sleeping agents would respond to each other's resends
-        // every time they start.
+        // A duplicate message must not restart a sleeping agent's suppressed resends. Otherwise two sleeping
+        // agents would trigger each other's resends every time they start.
         let is_repetition = shared.local.sleeps() && taken == Err(Ignored::Duplicate);
         if sender != shared.local_id && !is_repetition {
             self.resume_resends(shared, builder);
@@ -138,9 +138,9 @@ impl Conversation {
         }
     }
 
-    /// Returns whether a message shows that its sender is online now. A topic restored from a backup still
-    /// contains the posts from before the restore, so those prove nothing, whereas a returning member starts
-    /// with a recovery of its own.
+    /// Returns whether a message shows that its sender is online now. Ordinary posts do not, because a topic
+    /// restored from a backup still contains old ones. Recovery messages do, because a returning member
+    /// starts with a recovery of its own, and so does a certified record that is new to the local agent.
     fn shows_presence(&self, plaintext: &Plaintext) -> bool {
         match plaintext {
             Plaintext::Packet(

@@ -72,8 +72,8 @@ impl Conversation {
         if !self.is_recovered() || shared.instance.is_none() {
             return;
         }
-        // Treat any lock as our proposal having been read back: the lock is either on that proposal or on one
-        // that a resend cannot displace.
+        // If any action is locked, treat our proposal as having been read back from the topic: either it is
+        // the locked action, or a competing one is, and a resend cannot displace that.
         if !self.resend_state.allows_resend(self.is_locked()) {
             return;
         }
@@ -128,8 +128,8 @@ impl Conversation {
         let Some(proposal) = self.authoring.plaintext() else {
             return;
         };
-        // A lock means that the topic already has a proposal for this position, which the backend retains, so
-        // later copies can be allowed to expire.
+        // If an action is locked, the topic already has a proposal for this position, which the backend
+        // retains. Later copies therefore use `Epoch::NONE`, which lets them expire.
         let epoch = if self.is_locked() {
             Epoch::NONE
         } else {

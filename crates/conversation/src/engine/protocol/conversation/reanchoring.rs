@@ -60,7 +60,8 @@ impl Conversation {
         assert!(!self.is_staged(), "no re-anchor drops a staged record");
         let Some(head) = self.recent.head() else { return };
         let body = ReanchorBody {
-            // All members must build the same body, so the version comes from the head, not this binary.
+            // All members must build an identical re-anchor body, so its wire version comes from the head
+            // record rather than from this build.
             sharness_version: head.record().sharness_version(),
             kind: ReanchorBodyKind,
             conversation_id: self.id(),
@@ -95,8 +96,8 @@ impl Conversation {
         shared.tell(&self.membership, Fact::Made);
     }
 
-    /// Sends the staged successor of the head or, if there is none, the local vote to re-anchor at the head.
-    /// Used once catch-up has found the end of the history.
+    /// Sends the staged but uncertified record that follows the head or, if there is none, the local vote to
+    /// re-anchor at the head. Used once catch-up has found the end of the history.
     pub(super) fn show_settled(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if self.is_staged() {
             self.show_successor(None, shared, builder);

@@ -50,7 +50,8 @@ impl Conversation {
             (None, Some(progress)) if self.chain.is_empty() && progress.action_complete(&self.membership) => {
                 (WaitingFor::Signatures, self.topic.unconfirmed.clone())
             }
-            // Every quorum must include the author, so the other members' signatures would change nothing.
+            // Every quorum must include the author, so while the author's signature is missing, report only
+            // the author as holding up the post.
             (None, Some(progress)) if !progress.signatures().contains(progress.record().author()) => {
                 (WaitingFor::Signatures, vec![*progress.record().author()])
             }

@@ -10,10 +10,11 @@ impl Conversation {
     /// Wakes the conversation like [`wake`](Self::wake), but without a message from a member or the host to
     /// prompt it.
     ///
-    /// A sleeping agent that needs to recover sends only one catch-up request per Router instance.
-    /// `has_asked` indicates whether it has already done so, and the return value whether this call sent the
-    /// request. Such an agent leaves a conversation dormant if it has no unfinished work. Otherwise it parks
-    /// the recovery until a member or the host becomes active.
+    /// A sleeping agent (one that starts afresh for each piece of work) that needs to recover is handled
+    /// differently. If the conversation has no unfinished work, it stays dormant. Otherwise the agent sends
+    /// one catch-up request per Router instance, and then pauses the recovery until a member or the host
+    /// becomes active. `has_asked` indicates whether that request was already sent. Returns whether this call
+    /// sent it.
     pub(crate) fn open(
         &mut self,
         has_asked: bool,
@@ -25,7 +26,8 @@ impl Conversation {
             self.wake(shared, builder);
             return false;
         }
-        // The earlier catch-up request may be among the unsent messages, which a new run discards.
+        // If the outbox is not empty, the earlier catch-up request may never have been sent. A new recovery
+        // run discards those messages, so the request must then be repeated.
         let has_unsent = shared.outbox.pending(&self.id()) > 0;
         let mut asks = false;
         if self.is_locked() || !self.intents.is_empty() || has_unsent {

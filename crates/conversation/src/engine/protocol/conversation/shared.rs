@@ -175,8 +175,8 @@ impl Shared {
         self.seal_and_enqueue(membership, plaintext, Purpose::Ordinary, epoch, None, builder);
     }
 
-    /// Queues the copy of a staged record, like [`enqueue`](Self::enqueue), and attaches the message to the
-    /// stored obligation to send that copy.
+    /// Queues a copy of a staged record, like [`enqueue`](Self::enqueue). The store tracks that each staged
+    /// record must be sent to the other members, and this message is recorded as the one that does so.
     pub(super) fn enqueue_copy(
         &mut self,
         membership: &Membership,

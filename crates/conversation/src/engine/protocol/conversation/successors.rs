@@ -122,8 +122,8 @@ impl Conversation {
         let Ok(()) = self.lock_certified(record.record(), record.signatures(), builder) else {
             return;
         };
-        // Votes count only for a staged record, so the first evaluation stages it, and the second may certify
-        // it.
+        // Votes count only once the record is staged, so call `evaluate` twice: first to stage the record,
+        // and again after adding the buffered votes, which may certify it.
         self.evaluate(shared, builder);
         if let Some(locked) = self.voting.locked_mut() {
             for vote in &votes {

@@ -30,8 +30,8 @@ pub(crate) enum Settlement {
     Vote,
     /// Resend the local vote to re-anchor at the head.
     RepeatVote,
-    /// Wait for another member's re-anchor. The head has moved past the record that our own vote selected,
-    /// and we must not vote twice.
+    /// Wait for another member to relay a completed re-anchor. The local agent voted to re-anchor at a record
+    /// that is no longer the head, and it must not vote twice.
     Wait,
 }
 
@@ -45,8 +45,9 @@ pub(crate) enum VoteUse {
     Buffer,
     /// Buffer the vote, and request the history that the voter has and we are missing.
     BufferAndAsk,
-    /// Wait for every member's catch-up response. The vote is at our position but for a different Router
-    /// instance, and that re-anchor may have completed.
+    /// Wait for every member's catch-up response. The vote is for a re-anchor at the end of our chain, but to
+    /// a Router instance other than the current one, and that re-anchor may have completed without our
+    /// knowledge.
     WaitForAll,
 }
 

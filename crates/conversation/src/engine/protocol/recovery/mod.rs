@@ -132,8 +132,9 @@ impl Recovery {
         self.run_mut().map_or(Task::Wait, Run::on_activity)
     }
 
-    /// Treats another member's message as activity, which restarts a paused run. Once the end of the history
-    /// has been found, only a catch-up request counts, because its sender may be missing our vote.
+    /// Handles a message from another member, which restarts a paused recovery run. Once the end of the
+    /// history has been found, only a catch-up request restarts it, because the requester may be missing our
+    /// re-anchor vote.
     pub(super) fn on_message(&mut self, is_request: bool) -> Task {
         let run = self.run_mut().filter(|run| is_request || !run.is_settled());
         run.map_or(Task::Wait, Run::on_activity)

@@ -30,8 +30,8 @@ enum Needs {
     Quorum,
     /// All other members, because a member voted at this position to re-anchor to an earlier Router instance.
     EveryMember,
-    /// Enough other members to form a quorum (`q(n) - 1`), regardless of any votes that arrive, because the
-    /// retries have already run out once.
+    /// Enough other members to form a quorum (`q(n) - 1`). The retries have already run out once, so
+    /// re-anchor votes that arrive later no longer raise the requirement to every member.
     QuorumForGood,
 }
 
@@ -110,7 +110,7 @@ impl Run {
             resume,
             has_left_anchor: false,
         };
-        // A re-anchor starts by discarding the outbox, so those messages are no longer pending.
+        // A re-anchor starts by discarding the outbox, so forget which messages were in it at startup.
         if run.is_reanchoring()
             && let Some(resume) = &mut run.resume
         {

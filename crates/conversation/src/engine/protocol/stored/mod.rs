@@ -201,8 +201,8 @@ impl ChainWalk {
         Ok(outline)
     }
 
-    /// Advances past the records summarised in `page`, checking only their anchors. The next record must
-    /// extend the last of them.
+    /// Advances past the records summarised in a checkpoint `page`, checking their anchors but not their
+    /// hashes or signatures. The next record must extend the page's last record.
     fn pass_page(&mut self, foundations: &Foundations, page: &RecordPageRow) -> Result<(), Corruption> {
         require(
             page,
