@@ -374,5 +374,5 @@ test("each script has one block, and each example has its test", () => {
 // An app has its backend under /conclave, on the same port.
 test("a page whose sample needs the backend alone says so", () => {
   for (const page of PAGES.filter((page) => samplesOf(page).some(({ code }) => code.includes(`"${LOCAL}"`))))
-    assert.match(read(page), /quick-start\.md#the-backend-alone/, page);
+    assert.match(read(page), /quick-start\.md#run-a-standalone-backend/, page);
 });

@@ -1,4 +1,4 @@
-// `cargo xtask bench browser`: what a person's page costs in Chromium. docs/benchmarks.md explains the rows.
+// `cargo xtask bench browser`: what a person's page costs in Chromium. tests/bench/README.md explains the rows.
 
 import { Machine, RUNTIMES } from "../support/machine.mjs";
 import { WITH_USERS } from "../support/users.mjs";

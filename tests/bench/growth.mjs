@@ -1,4 +1,4 @@
-// `cargo xtask bench growth`: what publishes wait for while one shard becomes four. docs/benchmarks.md explains the rows.
+// `cargo xtask bench growth`: what publishes wait for while one shard becomes four. tests/bench/README.md explains the rows.
 // `CONCLAVE_BENCH_PARTS` chooses among `CASES`, and `CONCLAVE_BENCH_SCALE` multiplies their numbers of envelopes.
 
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-// `cargo xtask bench objects`: what an `AgentObject` costs when it is old and has many users. docs/benchmarks.md explains the rows.
+// `cargo xtask bench objects`: what an `AgentObject` costs when it is old and has many users. tests/bench/README.md explains the rows.
 // `CONCLAVE_BENCH_SCALE` multiplies the numbers of users and posts.
 
 import { fork } from "node:child_process";

@@ -1,4 +1,4 @@
-// Times posts and opening on a slow link, and counts their network trips. The endpoints run in Chromium. docs/benchmarks.md
+// Times posts and opening on a slow link, and counts their network trips. The endpoints run in Chromium. tests/bench/README.md
 // explains the rows. With CONCLAVE_TIMELINE=1, it prints the traffic of each row's median run.
 
 import fs from "node:fs";

@@ -23,7 +23,7 @@ export function buildHome(site) {
     deploy: section("Deploy it"),
     example: section("Two programs"),
     backend: section("The backend by itself"),
-    compare: section("Compare it"),
-    weak: section("Four limits"),
+    compare: section("How it compares"),
+    weak: section("Limitations"),
   });
 }

@@ -59,7 +59,7 @@ pub(crate) enum Command {
     /// Run a simulation with injected faults, reproducible from a seed.
     #[command(subcommand)]
     Sim(SimCommand),
-    /// Run benchmarks against their baselines and update docs/benchmarks.md.
+    /// Run benchmarks against their baselines and update tests/bench/README.md.
     Bench(BenchArguments),
     /// Fuzz the decoders.
     Fuzz(FuzzArguments),
@@ -293,7 +293,7 @@ pub(crate) enum Family {
 /// `cargo xtask bench`
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
-    cargo xtask bench                        every family, written to docs/benchmarks.md\n  \
+    cargo xtask bench                        every family, written to tests/bench/README.md\n  \
     cargo xtask bench publish query          only these two\n  \
     cargo xtask bench publish --quick        a shorter run, printed only\n  \
     cargo xtask bench --against HEAD~3       this client and backend beside earlier ones\n\n\

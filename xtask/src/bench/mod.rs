@@ -1,9 +1,9 @@
-//! `cargo xtask bench`: compares Conclave with baselines and updates docs/benchmarks.md.
+//! `cargo xtask bench`: compares Conclave with baselines and updates tests/bench/README.md.
 //!
 //! - [`earlier`]: builds the commit that `--against` names;
 //! - [`figure`]: one result;
 //! - [`machine`]: describes the machine;
-//! - [`page`]: writes the tables of docs/benchmarks.md.
+//! - [`page`]: writes the tables of tests/bench/README.md.
 //!
 //! A benchmark *family* is a script in `tests/bench/`. It starts a deployment through xtask, as the tests do, and prints
 //! one JSON result per line.
@@ -33,7 +33,7 @@ use crate::{
 };
 
 /// The page the figures are written to.
-const PAGE: &str = "docs/benchmarks.md";
+const PAGE: &str = "tests/bench/README.md";
 
 impl Family {
     /// The families whose scripts take `--against`.

@@ -25,6 +25,7 @@ pub(crate) const SOURCES: &[&str] = &[
     "apps/gateway/README.md",
     "apps/gateway/CHANGELOG.md",
     "tests/README.md",
+    "tests/bench/README.md",
     "web-client/README.md",
     "web-client/CHANGELOG.md",
 ];
