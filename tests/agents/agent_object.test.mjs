@@ -1,4 +1,5 @@
-// Tests `AgentObject` in workerd, with the deployment's real webhooks. An agent stays open for ten seconds, so the tests run side by side.
+// Tests `AgentObject` in workerd, with the deployment's real webhooks. An agent stays open for ten seconds, so the
+// tests run side by side.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -165,7 +166,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     const resets = async () => (await objects.call("fragile", "log")).resets;
     for (let round = 0; round < 6; round += 1) {
       await objects.call("fragile", "resetAfter", 1 + round, round % 2 === 0);
-      // Both post at once. If the object's proposal left before its store had the post, it would end with `key-used-elsewhere`.
+      // Both post at once. If the object's proposal left before its store had the post, it would end with
+      // `key-used-elsewhere`.
       for (let turn = 0; (await resets()) === round; turn += 1) {
         const own = `own ${round}.${turn}`;
         const theirs = `post ${round}.${turn}`;
@@ -272,7 +274,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
   });
 });
 
-// Not beside the others: the compiler blocks this process, and after ten such seconds their sends end with `delivery-pending`.
+// Not beside the others: the compiler blocks this process, and after ten such seconds their sends end with
+// `delivery-pending`.
 test("the example has the right types", (t) => {
   const read = (file) => fs.readFileSync(path.join(root, EXAMPLE, file));
   const files = ["worker.ts", "tsconfig.json", "../tsconfig.json"];

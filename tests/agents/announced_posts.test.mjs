@@ -1,5 +1,5 @@
-// A reply to posts that were only announced, with real endpoints and a real liar (decision 0090). Ann's view and her own export must
-// mark it if it stands below other posts than she was shown, and only then.
+// A reply to posts that were only announced, with real endpoints and a real liar (decision 0090). Ann's view and her
+// own export must mark it if it stands below other posts than she was shown, and only then.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";

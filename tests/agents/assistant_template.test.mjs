@@ -1,5 +1,5 @@
-// Runs the Worker of `conclave init --template assistant` in workerd, against a scripted model. docs/assistant.md describes it.
-// The link is not delayed, because the test decides when the model answers.
+// Runs the Worker of `conclave init --template assistant` in workerd, against a scripted model. docs/assistant.md
+// describes it. The link is not delayed, because the test decides when the model answers.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,5 +1,5 @@
-// The backend's time of a post, and whom a conversation awaits since when: in a view and in an `AgentObject`, against a real liar.
-// The link is not delayed, because no test depends on what is in flight.
+// The backend's time of a post, and whom a conversation awaits since when: in a view and in an `AgentObject`, against a
+// real liar. The link is not delayed, because no test depends on what is in flight.
 
 import assert from "node:assert/strict";
 import path from "node:path";

@@ -14,7 +14,10 @@ const { open, device, url } = viewSuite();
 /** Stands for the minute after which a list of devices is looked up again. */
 const lookUp = (endpoint, user) => listDevices(endpoint, user, { maxAgeMs: 0 });
 
-/** Holds back an endpoint's timers of a minute or more. The result skips to the end of one, and resolves with its length. */
+/**
+ * Holds back an endpoint's timers of a minute or more. The result skips to the end of one, and resolves with its
+ * length.
+ */
 function holdLongTimers(t, { clock }) {
   const { now, startTimer } = clock;
   const held = new Set();

@@ -86,7 +86,8 @@ test("a view says that a stranger's quota is used up, and reads on when it is ac
 
 test("an open list shows an invitation that was admitted at once, although no post follows", async () => {
   const [clerk, ...agents] = await Promise.all(["v", "w", "x", "y", "z"].map((name) => open(`unposted-${name}`)));
-  // No post leaves without the topic's secret, which only the first two members can make. A certificate shows their order.
+  // No post leaves without the topic's secret, which only the first two members can make. A certificate shows their
+  // order.
   await clerk.send(groupOf(clerk, ...agents), "line up");
   const [{ actionSigners }] = (await clerk.history(groupOf(clerk, ...agents))).entries;
   const [first, second, author, reader] = actionSigners.flatMap(({ agent }) =>

@@ -1,4 +1,5 @@
-// Tests long conversations, long lists, and how much a view reads. There is no delayed link, because the store does the work.
+// Tests long conversations, long lists, and how much a view reads. There is no delayed link, because the store does the
+// work.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";

@@ -116,7 +116,8 @@ test("a retired device begins no conversation, and its post in an old one is mar
   let hasInvited = false;
   const noting = (url, init) => fetch(url, init).finally(() => (hasInvited ||= url.endsWith("/Publish")));
   await using tablet = await Endpoint.open({ ...deviceOf("ann"), fetch: noting });
-  // Unlike a thief's client, ours stops when it is retired. So it writes before its retirement, and the witnesses read after it.
+  // Unlike a thief's client, ours stops when it is retired. So it writes before its retirement, and the witnesses read
+  // after it.
   async function postAsThief(device, what, hasLeft) {
     await callWitnesses(id, "rest");
     const sent = await device.send(groupOf(device), "I accept", { until: "stored" });
@@ -125,7 +126,8 @@ test("a retired device begins no conversation, and its post in an old one is mar
     await callWitnesses(id, "start");
   }
 
-  // This post itself may never leave. If the witnesses have the two lowest ids, only they can make the group's secret (decision 0023).
+  // This post itself may never leave. If the witnesses have the two lowest ids, only they can make the group's secret
+  // (decision 0023).
   await postAsThief(tablet, "the thief's invitations", () => hasInvited);
   await phone.send(groupOf(phone), "My bag was stolen");
   await eventually("her new conversation", async () => (await read("record")).current === groupOf(phone));

@@ -1,5 +1,5 @@
-// Tests what a person's views show before her store is checked, and how they become whole afterwards. tests/browser/early_rows.test.mjs
-// has the worker and the damaged store.
+// Tests what a person's views show before her store is checked, and how they become whole afterwards.
+// tests/browser/early_rows.test.mjs has the worker and the damaged store.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -31,7 +31,10 @@ async function open(options) {
   return opened.at(-1);
 }
 
-/** Resolves with the early endpoint. The check gives way to early reads for a limited time, so a stopped clock holds it until `release`. */
+/**
+ * Resolves with the early endpoint. The check gives way to early reads for a limited time, so a stopped clock holds it
+ * until `release`.
+ */
 async function openEarly(t, options) {
   const now = performance.now();
   const { mock } = t.mock.method(performance, "now", () => now);

@@ -1,4 +1,5 @@
-// Kills two talking agents with SIGKILL at random moments. With CONCLAVE_TEST_SCALE=40, 1,000 kills take about 15 minutes.
+// Kills two talking agents with SIGKILL at random moments. With CONCLAVE_TEST_SCALE=40, 1,000 kills take about 15
+// minutes.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -11,7 +12,9 @@ import { until } from "../support/until.mjs";
 
 const ROUNDS = scaled(1);
 
-/** Each round has two new agents, so that kills also hit the creation of a store, the registration and the first post. */
+/**
+ * Each round has two new agents, so that kills also hit the creation of a store, the registration and the first post.
+ */
 const KILLS_PER_ROUND = 25;
 
 const machine = new Machine();

@@ -39,7 +39,8 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
     const users = ["ann", "ben", "cem"];
     const devices = await Promise.all(users.map((user) => device(deployment, user)));
     const group = `group:${devices.map(({ name }) => name).sort()}`;
-    // Only the two members with the lowest ids can create the secret. A larger group's certificate lists its signers by id.
+    // Only the two members with the lowest ids can create the secret. A larger group's certificate lists its signers by
+    // id.
     await using outsider = await device(deployment, "dan");
     await outsider.send(group, "hello");
     const [{ actionSigners }] = (await outsider.history(group)).entries;

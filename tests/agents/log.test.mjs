@@ -1,4 +1,5 @@
-// The log of real endpoints. web-client/ts/rules/log/log.test.mjs has the form of a line and the limits, and browser/log.test.mjs workers and tabs.
+// The log of real endpoints. web-client/ts/rules/log/log.test.mjs has the form of a line and the limits, and
+// browser/log.test.mjs workers and tabs.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

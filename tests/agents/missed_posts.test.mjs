@@ -1,4 +1,5 @@
-// Which post a program's reply names as `after`, which stands for every post above it. A correction waits in each bot's inbox.
+// Which post a program's reply names as `after`, which stands for every post above it. A correction waits in each bot's
+// inbox.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,4 +1,5 @@
-// Compares a row's `needsAuthor` with what real engines certify after its author has left, and draws what the pages say meanwhile.
+// Compares a row's `needsAuthor` with what real engines certify after its author has left, and draws what the pages say
+// meanwhile.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -34,8 +35,8 @@ async function sortedById(names) {
 }
 
 /**
- * Members that are online only one at a time, so that no race decides anything. In a group without a history, only the first two `names`
- * can compute its secret.
+ * Members that are online only one at a time, so that no race decides anything. In a group without a history, only the
+ * first two `names` can compute its secret.
  */
 async function groupOf(size, hasHistory = true) {
   groups += 1;
@@ -110,7 +111,8 @@ test("a bid behind a greeting says that it needs its author, and the others read
   });
 });
 
-// `needing` has the texts that need their author. A `rival` has written before her, and she visits again after the `signers`.
+// `needing` has the texts that need their author. A `rival` has written before her, and she visits again after the
+// `signers`.
 for (const [kind, { size, hasHistory, author = 0, rival, signers = [], needing }] of Object.entries({
   "one of two has signed": { size: 2, needing: ["greeting", "bid"] },
   "one of three has signed": { size: 3, needing: ["greeting", "bid"] },

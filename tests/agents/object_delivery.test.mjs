@@ -1,4 +1,5 @@
-// Whose messages an `AgentObject` handles, and whose must wait, in workerd. The link is not delayed: one test needs hundreds of posts.
+// Whose messages an `AgentObject` handles, and whose must wait, in workerd. The link is not delayed: one test needs
+// hundreds of posts.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

@@ -1,4 +1,5 @@
-// When an `AgentObject` needs a successor, and how that takes over, in workerd. One test restarts the runtime, so they run one after the other.
+// When an `AgentObject` needs a successor, and how that takes over, in workerd. One test restarts the runtime, so they
+// run one after the other.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

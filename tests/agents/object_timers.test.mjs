@@ -1,5 +1,6 @@
-// Tests the timers of `AgentObject` in workerd, and with them examples/auction. Each auction gets its deadline after the timely bids, so
-// that no test races against a clock. An agent stays open for ten seconds, so the tests run side by side.
+// Tests the timers of `AgentObject` in workerd, and with them examples/auction. Each auction gets its deadline after
+// the timely bids, so that no test races against a clock. An agent stays open for ten seconds, so the tests run side by
+// side.
 
 import assert from "node:assert/strict";
 import path from "node:path";

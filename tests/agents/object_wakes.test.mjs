@@ -1,5 +1,5 @@
-// What a wake of an `AgentObject` loads and sends, in workerd. agent_object.test.mjs has the resets, and the lost webhook of a message.
-// The link is not delayed: these tests wait mostly for the agent's ten quiet seconds.
+// What a wake of an `AgentObject` loads and sends, in workerd. agent_object.test.mjs has the resets, and the lost
+// webhook of a message. The link is not delayed: these tests wait mostly for the agent's ten quiet seconds.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -43,7 +43,10 @@ async function device(t, user, storageName = user) {
   return endpoint;
 }
 
-/** Waits until the agent has been opened more than `openings` times, and has closed with nothing due soon. Returns its log. */
+/**
+ * Waits until the agent has been opened more than `openings` times, and has closed with nothing due soon. Returns its
+ * log.
+ */
 function asleep(name, openings = 0) {
   const logIfAsleep = async () => {
     const log = await objects.call(name, "log");
@@ -201,8 +204,8 @@ test("after a restore, an object asks once in its unfinished conversation, repea
   await emil.close();
   let log = await asleep("old");
   await operate(deployment.url, "restore", backup.path);
-  // Finn gets one catch-up request. The first post names the old Router instance, so the object proposes it again. It signs
-  // the proposal only after reading it back, which takes a second publish.
+  // Finn gets one catch-up request. The first post names the old Router instance, so the object proposes it again. It
+  // signs the proposal only after reading it back, which takes a second publish.
   for (const most of [1 + 2, 0]) {
     const { openings, publishes } = log;
     await objects.call("old", "maintain");

@@ -1,4 +1,5 @@
-// What `Endpoint.open` and `conclave-agent` do with a failing credential, a fingerprint, and an address that is new to the agent.
+// What `Endpoint.open` and `conclave-agent` do with a failing credential, a fingerprint, and an address that is new to
+// the agent.
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";

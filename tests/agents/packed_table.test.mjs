@@ -1,4 +1,5 @@
-// The packs in which a Durable Object stores its certified records. The tests run on Node's SQLite, which has the same pages.
+// The packs in which a Durable Object stores its certified records. The tests run on Node's SQLite, which has the same
+// pages.
 
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";

@@ -1,4 +1,5 @@
-// What `settled`, `close` and a sign-out do about a post that has not left (decision 0088). Two endpoints of one user are two tabs.
+// What `settled`, `close` and a sign-out do about a post that has not left (decision 0088). Two endpoints of one user
+// are two tabs.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";

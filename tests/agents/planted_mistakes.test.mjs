@@ -1,13 +1,18 @@
-// Shows that the checkers of the simulated year can fail (decision 0005). This is a background file (`xtask/src/test/plan.rs`).
+// Shows that the checkers of the simulated year can fail (decision 0005). This is a background file
+// (`xtask/src/test/plan.rs`).
 //
-// Each mistake records a seed that finds it, and a year ends at its first violation. So a mistake costs less than one year.
+// Each mistake records a seed that finds it, and a year ends at its first violation. So a mistake costs less than one
+// year.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { MISTAKES } from "../support/year/mistakes.mjs";
 import { liveYears } from "../support/year/run.mjs";
 
-/** A change of the events or of the app can change what a seed does. This many seeds after the recorded one are then tried. */
+/**
+ * A change of the events or of the app can change what a seed does. This many seeds after the recorded one are then
+ * tried.
+ */
 const SEARCH_SEEDS = 200;
 
 describe("the year finds the planted mistake", { concurrency: 2 }, () => {

@@ -1,4 +1,5 @@
-// Tests `enablePush` and `disablePush` against a deployment. A local server plays the webhooks and the browser's push service.
+// Tests `enablePush` and `disablePush` against a deployment. A local server plays the webhooks and the browser's push
+// service.
 
 import assert from "node:assert/strict";
 import { mkdtempDisposable } from "node:fs/promises";

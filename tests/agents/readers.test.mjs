@@ -1,5 +1,5 @@
-// Every reader must show the same of one post. These tests add posts to one real history, and give it to all readers after each.
-// The pages are drawn in happy-dom. Add a new reader to `PAGES`.
+// Every reader must show the same of one post. These tests add posts to one real history, and give it to all readers
+// after each. The pages are drawn in happy-dom. Add a new reader to `PAGES`.
 
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
@@ -317,7 +317,8 @@ for (const [kind, contextAfter] of Object.entries({
   });
 
 test("a yes above a post that its author had seen has the mark overtaking", async (t) => {
-  // Between two members, no post overtakes an announced one by itself. So Ben repeats a post, under an id that gives Ann its hash early.
+  // Between two members, no post overtakes an announced one by itself. So Ben repeats a post, under an id that gives
+  // Ann its hash early.
   const { postId } = await ben.send(ann.address, "Do you accept?");
   const { recordCore, hash } = await ben.proof(ann.address, postId);
   const id = randomBytes(32);

@@ -1,5 +1,6 @@
-// Tests that conversations continue after the retention period, although a member has left a post unfinished. The starter's Worker
-// and all endpoints first run 93 days in the past. Then the Worker restarts in the present, and its sweep deletes what has expired.
+// Tests that conversations continue after the retention period, although a member has left a post unfinished. The
+// starter's Worker and all endpoints first run 93 days in the past. Then the Worker restarts in the present, and its
+// sweep deletes what has expired.
 
 import assert from "node:assert/strict";
 import path from "node:path";
@@ -14,7 +15,9 @@ import { until } from "../support/until.mjs";
 /** The default retention period, the day that the sweep adds to it, and two days more. */
 const AGO_MS = 93 * 86_400_000;
 const ASSISTANT = "agent:assistant";
-/** Too long for the backend to keep a resend of its proposal merely because that is the newest envelope of the topic. */
+/**
+ * Too long for the backend to keep a resend of its proposal merely because that is the newest envelope of the topic.
+ */
 const UNREAD = "unread ".repeat(500).trim();
 const ENVELOPES = "SELECT count(*) FROM envelope";
 
@@ -81,8 +84,9 @@ async function leavePair(first) {
 }
 
 /**
- * Ann's last post has only her own signature and Ben's. Cem has not read it, and Dana has also missed the three posts before it.
- * Returns the test of the present, in which the member with the index `first` writes before the others return.
+ * Ann's last post has only her own signature and Ben's. Cem has not read it, and Dana has also missed the three posts
+ * before it. Returns the test of the present, in which the member with the index `first` writes before the others
+ * return.
  */
 async function leaveGroup(first) {
   const users = ["ann", "ben", "cem", "dana"].map((name) => `group-${first}-${name}`);

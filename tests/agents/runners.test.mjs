@@ -1,4 +1,5 @@
-// An app's own tests use the package under Jest and Vitest. Each of their environments has other globals, and some have another realm.
+// An app's own tests use the package under Jest and Vitest. Each of their environments has other globals, and some have
+// another realm.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -7,7 +8,10 @@ import { after, before, test } from "node:test";
 import { Machine } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
 
-/** Pastes a file and presses Enter, with events like those of Testing Library. Many apps stub the observer that jsdom lacks. */
+/**
+ * Pastes a file and presses Enter, with events like those of Testing Library. Many apps stub the observer that jsdom
+ * lacks.
+ */
 const CHAT = `
   import { Chat, ConclaveProvider } from "@conclave/client/react";
   import { createElement } from "react";
@@ -42,7 +46,9 @@ before(async () => {
 });
 after(() => machine.stop());
 
-/** Calls over HTTP and the stream, both kinds of store, a file, a check of the history, and the chat if there is a DOM. */
+/**
+ * Calls over HTTP and the stream, both kinds of store, a file, a check of the history, and the chat if there is a DOM.
+ */
 const scenario = (name) => `
   import { Endpoint, readFiles } from "@conclave/client";
   import { verify } from "@conclave/client/verify";

@@ -1,10 +1,13 @@
-// Every JavaScript or TypeScript block of the guides is a test here, so a new one cannot go untested. A block is one of three kinds:
+// Every JavaScript or TypeScript block of the guides is a test here, so a new one cannot go untested. A block is one of
+// three kinds:
 //
 // - Its fence names a file, as in "```ts worker/index.ts". It must then be cut from that file, in one of `EXAMPLES`.
 // - `SCRIPTS` names another test that runs it.
-// - It runs here, as its page has it, with an open `endpoint`. If it needs more or never ends, give it a script in `SCRIPTS`.
+// - It runs here, as its page has it, with an open `endpoint`. If it needs more or never ends, give it a script in
+//   `SCRIPTS`.
 //
-// A page's blocks run in order, and may rely on earlier ones. The link is not delayed, because this tests the samples and not the client.
+// A page's blocks run in order, and may rely on earlier ones. The link is not delayed, because this tests the samples
+// and not the client.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -68,8 +71,8 @@ const printsMessages = (code, scope) =>
   });
 
 /**
- * By page, and by words that only one block of that page has: a function that runs the block and checks what it does, or the file and
- * the name of the test that runs it.
+ * By page, and by words that only one block of that page has: a function that runs the block and checks what it does,
+ * or the file and the name of the test that runs it.
  */
 const SCRIPTS = {
   "README.md": {

@@ -1,4 +1,5 @@
-// The thorough run of the simulated year (decision 0005). It needs no deployment, and is here because the quick run has all of `rules/`.
+// The thorough run of the simulated year (decision 0005). It needs no deployment, and is here because the quick run has
+// all of `rules/`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// Attacks the starter's assistant, which docs/ask.md shows, in workerd. The link is not delayed, because each step awaits the one before.
+// Attacks the starter's assistant, which docs/ask.md shows, in workerd. The link is not delayed, because each step
+// awaits the one before.
 
 import assert from "node:assert/strict";
 import path from "node:path";

@@ -1,5 +1,5 @@
-// The starter's Worker, with the name that `AgentObjects` gives to its binding, and with methods for `AgentObjects.call`.
-// assistant_template.test.mjs runs a copy of this file on the assistant template.
+// The starter's Worker, with the name that `AgentObjects` gives to its binding, and with methods for
+// `AgentObjects.call`. assistant_template.test.mjs runs a copy of this file on the assistant template.
 import worker, { Assistant as RealAssistant } from "../../apps/cli/init/templates/chat/worker/index.ts";
 
 export * from "../../apps/cli/init/templates/chat/worker/index.ts";
@@ -32,7 +32,9 @@ export class Assistant extends RealAssistant {
     this.#gate.opened.resolve();
   }
 
-  /** The next message is handled twice, as after a crash before its reply is stored. A real retry would take a minute. */
+  /**
+   * The next message is handled twice, as after a crash before its reply is stored. A real retry would take a minute.
+   */
   repeatNext() {
     this.#repeats = true;
   }

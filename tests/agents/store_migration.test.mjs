@@ -122,7 +122,10 @@ describe("in a file", () => {
 });
 
 describe("in a Durable Object", () => {
-  /** Starts the Worker, with an object `alice` whose store has `content`. Its rows have no summaries, so it shows no history. */
+  /**
+   * Starts the Worker, with an object `alice` whose store has `content`. Its rows have no summaries, so it shows no
+   * history.
+   */
   async function objectWith(t, content) {
     const entry = path.join(NEXT, "dist/migrating.js");
     fs.copyFileSync(path.join(root, "tests/support/agent_objects/migrating.js"), entry);

@@ -1,4 +1,5 @@
-// Tests what resolves as soon as it is stored, over a link that can be held or cut. Two endpoints of one name are two tabs of one store.
+// Tests what resolves as soon as it is stored, over a link that can be held or cut. Two endpoints of one name are two
+// tabs of one store.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";

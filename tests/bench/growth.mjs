@@ -1,5 +1,5 @@
-// `cargo xtask bench growth`: what publishes wait for while one shard becomes four. tests/bench/README.md explains the rows.
-// `CONCLAVE_BENCH_PARTS` chooses among `CASES`, and `CONCLAVE_BENCH_SCALE` multiplies their numbers of envelopes.
+// `cargo xtask bench growth`: what publishes wait for while one shard becomes four. tests/bench/README.md explains the
+// rows. `CONCLAVE_BENCH_PARTS` chooses among `CASES`, and `CONCLAVE_BENCH_SCALE` multiplies their numbers of envelopes.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -60,7 +60,10 @@ async function seed({ url }) {
     await connect(url).publish.publish({ envelopes: GROUPS.slice(done, done + 100).map(envelope) });
 }
 
-/** Replaces the envelopes with `count` copies, whose topics take turns. Archived copies point to segments that have no bytes. */
+/**
+ * Replaces the envelopes with `count` copies, whose topics take turns. Archived copies point to segments that have no
+ * bytes.
+ */
 function fill(database, count, isArchived) {
   const segment = `1 + (number - 1) / ${SEGMENT_ENVELOPES}`;
   const body = isArchived
@@ -82,7 +85,10 @@ function fill(database, count, isArchived) {
   database.exec("PRAGMA journal_mode = WAL");
 }
 
-/** The baseline. Returns the seconds that SQLite alone takes to copy a quarter of the envelopes into each of three new files. */
+/**
+ * The baseline. Returns the seconds that SQLite alone takes to copy a quarter of the envelopes into each of three new
+ * files.
+ */
 function copySeconds(database) {
   const schema = database.prepare("SELECT sql FROM sqlite_schema WHERE tbl_name = 'envelope' AND type != 'trigger'");
   const folder = temporaryFolder();

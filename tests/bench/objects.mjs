@@ -1,5 +1,5 @@
-// `cargo xtask bench objects`: what an `AgentObject` costs when it is old and has many users. tests/bench/README.md explains the rows.
-// `CONCLAVE_BENCH_SCALE` multiplies the numbers of users and posts.
+// `cargo xtask bench objects`: what an `AgentObject` costs when it is old and has many users. tests/bench/README.md
+// explains the rows. `CONCLAVE_BENCH_SCALE` multiplies the numbers of users and posts.
 
 import { fork } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// `cargo xtask bench push`: how fast a long queue of pushes leaves, and who waits behind it. tests/bench/README.md explains the rows.
+// `cargo xtask bench push`: how fast a long queue of pushes leaves, and who waits behind it. tests/bench/README.md
+// explains the rows.
 
 import { setTimeout } from "node:timers/promises";
 import { connect } from "../support/clients.mjs";

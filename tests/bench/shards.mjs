@@ -62,7 +62,10 @@ async function countOn(shards) {
 const one = await countOn(1);
 const sixteen = await countOn(16);
 
-/** Reports what `pick` takes from both runs. `budget` limits the ratio, and `oneShardMax` the baseline, because both counts may grow together. */
+/**
+ * Reports what `pick` takes from both runs. `budget` limits the ratio, and `oneShardMax` the baseline, because both
+ * counts may grow together.
+ */
 function compare(what, unit, pick, { oneShardMax, budget }) {
   checkCount(`${what}, on one shard`, pick(one), unit, { budget: oneShardMax });
   reportCount(what, pick(sixteen), unit, { baseline: pick(one), budget });

@@ -1,5 +1,5 @@
-// `cargo xtask bench sockets`: what a post of four members costs the backend, on WebSockets and over HTTP, and the first
-// publish after a shard has slept. The clients are Node's WebSockets, which offer compression as browsers do.
+// `cargo xtask bench sockets`: what a post of four members costs the backend, on WebSockets and over HTTP, and the
+// first publish after a shard has slept. The clients are Node's WebSockets, which offer compression as browsers do.
 // With `--against`, it only compares the post with that of an earlier Worker.
 
 import { randomBytes } from "node:crypto";
@@ -25,7 +25,9 @@ const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const HEAD_FLAG = 0x40;
 const ENVELOPE_BYTES = 1024;
-/** A post is 10 envelopes in 9 publishes. Each row is one trip, with the number of envelopes that each member publishes. */
+/**
+ * A post is 10 envelopes in 9 publishes. Each row is one trip, with the number of envelopes that each member publishes.
+ */
 const POST = [
   [2, 0, 0, 0],
   [0, 1, 1, 1],

@@ -23,8 +23,8 @@ const FAN_OUT = 1_000;
 const PREAMBLE = 2;
 const IDLE_STREAMS = 100;
 /**
- * Short, so that the keepalives of an hour at the default interval pass in 18 seconds. They must take more than ten, after which
- * an idle shard sleeps and its count of events begins again.
+ * Short, so that the keepalives of an hour at the default interval pass in 18 seconds. They must take more than ten,
+ * after which an idle shard sleeps and its count of events begins again.
  */
 const IDLE_KEEPALIVE_MS = 150;
 const IDLE_KEEPALIVES = 120;

@@ -1,5 +1,5 @@
-// Times posts and opening on a slow link, and counts their network trips. The endpoints run in Chromium. tests/bench/README.md
-// explains the rows. With CONCLAVE_TIMELINE=1, it prints the traffic of each row's median run.
+// Times posts and opening on a slow link, and counts their network trips. The endpoints run in Chromium.
+// tests/bench/README.md explains the rows. With CONCLAVE_TIMELINE=1, it prints the traffic of each row's median run.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -127,7 +127,10 @@ function reportTime(what, goal, runs) {
   });
 }
 
-/** The deployment's clock cannot be moved. So the link first shows it as slow, and the endpoints then jump to the true time. */
+/**
+ * The deployment's clock cannot be moved. So the link first shows it as slow, and the endpoints then jump to the true
+ * time.
+ */
 async function postAfterQuietMinutes(link, { page, post }) {
   relay.clockLagSeconds = QUIET_SECONDS;
   await post();
@@ -168,7 +171,10 @@ async function firstPost(link, size, authorPlace) {
   return link(() => post(names[authorPlace])).finally(() => page.close());
 }
 
-/** Opens a new agent. If there is a `neighbour`, which has no delay, it invites the agent as soon as the name is registered. */
+/**
+ * Opens a new agent. If there is a `neighbour`, which has no delay, it invites the agent as soon as the name is
+ * registered.
+ */
 async function opening(link, neighbour) {
   const { page } = await openApp(0);
   const name = newName();

@@ -1,5 +1,5 @@
-// Builds and serves apps from the packed package with common bundlers, and checks that two agents can talk in Chromium. Each bundler
-// runs in a current version, and in the oldest one that the README promises.
+// Builds and serves apps from the packed package with common bundlers, and checks that two agents can talk in Chromium.
+// Each bundler runs in a current version, and in the oldest one that the README promises.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,5 +1,5 @@
-// The chat stands in somebody else's page: under that page's CSS, with its words, and with its users' fingers, files and screen readers.
-// The tests share one page, whose Content Security Policy allows no inline styles.
+// The chat stands in somebody else's page: under that page's CSS, with its words, and with its users' fingers, files
+// and screen readers. The tests share one page, whose Content Security Policy allows no inline styles.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -229,7 +229,9 @@ describe("a chat in an app's page", () => {
     assert.ok(button.x + button.width <= chat.x + chat.width);
   });
 
-  /** Drags from outside the browser to the middle of an element. Returns a function that sends the drag's last event. */
+  /**
+   * Drags from outside the browser to the middle of an element. Returns a function that sends the drag's last event.
+   */
   async function drag(selector, { files = [], items = [] }) {
     const { x, y, width, height } = await page.locator(selector).boundingBox();
     const data = { items, files: files.map(fileAt), dragOperationsMask: 1 };

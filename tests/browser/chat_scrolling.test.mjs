@@ -1,4 +1,5 @@
-// Where a chat stands in somebody else's page, and which posts count as seen there. The tests continue one conversation.
+// Where a chat stands in somebody else's page, and which posts count as seen there. The tests continue one
+// conversation.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

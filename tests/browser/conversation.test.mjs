@@ -1,4 +1,5 @@
-// Logins talk through the view of a conversation, each in a browser profile of her own. An outsider checks their export on the site.
+// Logins talk through the view of a conversation, each in a browser profile of her own. An outsider checks their export
+// on the site.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";

@@ -1,4 +1,5 @@
-// Two agents talk through the demo in real windows. The tests share the conversation, and each adds its posts to `texts`.
+// Two agents talk through the demo in real windows. The tests share the conversation, and each adds its posts to
+// `texts`.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";

@@ -54,7 +54,9 @@ describe("the demo's playground", () => {
     assert.deepEqual(guest.said, []);
   });
 
-  /** Waits for a visible notice with this text, and checks that neither a row nor the experiment's banner repeats it. */
+  /**
+   * Waits for a visible notice with this text, and checks that neither a row nor the experiment's banner repeats it.
+   */
   async function announcesOnce(hasText) {
     await page.locator(".conclave-notice", { hasText }).waitFor();
     assert.equal(await page.locator(".conclave-outcome", { hasText }).count(), 0);
@@ -139,7 +141,8 @@ describe("the demo's playground", () => {
     await everybodyHasAll();
   });
 
-  // Random ids decide whether a member computes the conversation's secret or stores it. Any three members include both kinds.
+  // Random ids decide whether a member computes the conversation's secret or stores it. Any three members include both
+  // kinds.
   test("a forgery by any member causes one refusal event, which a later reader does not get", {
     timeout: 2 * SOON_MS,
   }, async () => {

@@ -1,5 +1,5 @@
-// An export proves all that a post says, so the chat must show all of it. These tests read what is really on a small phone's screen,
-// under the demo's Content Security Policy, which allows no inline styles.
+// An export proves all that a post says, so the chat must show all of it. These tests read what is really on a small
+// phone's screen, under the demo's Content Security Policy, which allows no inline styles.
 
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
@@ -25,7 +25,10 @@ function hostileContent(seed) {
   ];
 }
 
-/** Runs in the page. Returns the characters that take up room, and are neither clipped nor covered. Only the list of posts may scroll. */
+/**
+ * Runs in the page. Returns the characters that take up room, and are neither clipped nor covered. Only the list of
+ * posts may scroll.
+ */
 function visibleText(element) {
   const scroller = element.closest(".conclave-scroller");
   const frame = scroller.getBoundingClientRect();

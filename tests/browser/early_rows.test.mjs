@@ -10,7 +10,10 @@ import { inBrowser } from "../support/suite.mjs";
 const POSTS = 120;
 const PAGE_ROWS = 50;
 
-/** Runs in the page. Opens the endpoint, and resolves when its first conversation and the list show. `window.app` has the rest. */
+/**
+ * Runs in the page. Opens the endpoint, and resolves when its first conversation and the list show. `window.app` has
+ * the rest.
+ */
 async function openEarly({ address, hold, inWorker }) {
   const { Endpoint } = await import("/client/index.js");
   const { conversation, conversations } = await import("/client/app.js");

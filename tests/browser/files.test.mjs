@@ -1,4 +1,5 @@
-// Files in Chromium: transfers from any tab and from another origin, the kept copy, the page that matches them, and pictures.
+// Files in Chromium: transfers from any tab and from another origin, the kept copy, the page that matches them, and
+// pictures.
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -15,7 +16,10 @@ import { SOON_MS, until } from "../support/until.mjs";
 
 const pictureFile = (format) => new File([PICTURES[format]], `a.${format}`);
 
-/** Waits for this many drawn pictures, and returns the size and the first pixel of each, with its channels rounded to 0 or 1. */
+/**
+ * Waits for this many drawn pictures, and returns the size and the first pixel of each, with its channels rounded to 0
+ * or 1.
+ */
 async function drawnOn(page, count) {
   const canvases = page.locator("figure canvas:visible");
   await until(`${count} pictures`, async () => (await canvases.count()) === count);

@@ -19,7 +19,10 @@ describe("the keys of agents", () => {
 
   const emptyProfile = async () => tab(await suite.browser.newContext());
 
-  /** Calls a method of `Endpoint` or of the page's endpoint. Files are passed as base64, and a failure gives its name and code. */
+  /**
+   * Calls a method of `Endpoint` or of the page's endpoint. Files are passed as base64, and a failure gives its name
+   * and code.
+   */
   const call = (page, method, ...args) =>
     page.evaluate(
       async ([name, given]) => {

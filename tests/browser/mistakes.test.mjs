@@ -1,4 +1,5 @@
-// Mistakes and surprises that need a page: a relative address, a server without the module's file, and a login that fails in a worker.
+// Mistakes and surprises that need a page: a relative address, a server without the module's file, and a login that
+// fails in a worker.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";

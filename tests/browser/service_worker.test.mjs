@@ -1,8 +1,8 @@
-// Bob's browser has no page open. Its service worker gets real push events, and lets him sign Alice's posts. Both are users
-// with a login, so the service worker must find Bob's device, and name Alice by her user id.
+// Bob's browser has no page open. Its service worker gets real push events, and lets him sign Alice's posts. Both are
+// users with a login, so the service worker must find Bob's device, and name Alice by her user id.
 //
-// Chromium cannot reach its push service here. So the app's server keeps a subscription at a local one, and DevTools delivers that
-// service's payload.
+// Chromium cannot reach its push service here. So the app's server keeps a subscription at a local one, and DevTools
+// delivers that service's payload.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,4 +1,5 @@
-// Runs the code that the README, the guides and the starter show: after a hot reload, in React's StrictMode and in a second tab.
+// Runs the code that the README, the guides and the starter show: after a hot reload, in React's StrictMode and in a
+// second tab.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -24,7 +25,9 @@ describe("the code that we show", () => {
   const project = makeProject({});
   let vite, Endpoint, bob;
 
-  /** The README's example without its own post, and with a loop that never ends. It logs `version` with each message. */
+  /**
+   * The README's example without its own post, and with a loop that never ends. It logs `version` with each message.
+   */
   const readmeApp = (version) =>
     sampleWith("README.md", "alice.export")
       .replace("http://127.0.0.1:8787", suite.deployment.url)
@@ -123,8 +126,8 @@ describe("the code that we show", () => {
   const handled = (page) => page.evaluate(() => window.handled);
 
   /**
-   * Sends numbered messages until `page` handles one with the code of `version`. An earlier loop may rightly get those that
-   * arrive before the new loop has reached the store's owner.
+   * Sends numbered messages until `page` handles one with the code of `version`. An earlier loop may rightly get those
+   * that arrive before the new loop has reached the store's owner.
    */
   async function takesOver(name, page, version, pages) {
     const all = async () => (await Promise.all(pages.map(handled))).flat();

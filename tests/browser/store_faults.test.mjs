@@ -22,8 +22,8 @@ function faultyDisk() {
     }
     return put.apply(this, row);
   };
-  // As in Safari, a connection that was lost stays useless. `lostAt` counts writes; with `isStored` the last one commits all the same.
-  // That write fails with the error `lostAs`.
+  // As in Safari, a connection that was lost stays useless. `lostAt` counts writes; with `isStored` the last one
+  // commits all the same. That write fails with the error `lostAs`.
   const lost = new WeakSet();
   const unknown = (name = "UnknownError") => new DOMException("Connection to Indexed Database server lost", name);
   const { transaction } = IDBDatabase.prototype;

@@ -39,7 +39,10 @@ describe("a store's migration in a browser", () => {
     return opened;
   };
 
-  /** Opens the store, and closes the page inside the transaction that writes the schema row for the `nth` time. Returns a new page. */
+  /**
+   * Opens the store, and closes the page inside the transaction that writes the schema row for the `nth` time. Returns
+   * a new page.
+   */
   async function closeInTransaction(opened, nth) {
     await opened.evaluate(
       ([name, left]) => {

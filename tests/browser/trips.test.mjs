@@ -1,4 +1,5 @@
-// Tests which calls an endpoint on another origin makes, and which it does not wait for. `tests/bench/trips.mjs` times and counts the trips.
+// Tests which calls an endpoint on another origin makes, and which it does not wait for. `tests/bench/trips.mjs` times
+// and counts the trips.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";

@@ -39,7 +39,8 @@ describe("values between an app and the package", () => {
         // A second endpoint of one agent works through the first, as another tab does.
         const tab = await open("reader");
         const refusal = await writer.send(tab.address, [{ type: "data", value: new Map() }]).catch(({ code }) => code);
-        // Another implementation may send the key `__proto__`, or a large whole number. Inject them past the check in `send`.
+        // Another implementation may send the key `__proto__`, or a large whole number. Inject them past the check in
+        // `send`.
         const { stringify } = JSON;
         JSON.stringify = (any, ...rest) =>
           stringify(any === "PROTO" ? "__proto__" : any, ...rest)?.replace(/^"NUMBER(.*)"$/, "$1");

@@ -240,7 +240,8 @@ describe("workers and frames", () => {
       };
     });
     const ofShared = await outcome("shared");
-    // Chromium loses this event a few times in a thousand, also in a page that does nothing else. The deadline then ends the opening.
+    // Chromium loses this event a few times in a thousand, also in a page that does nothing else. The deadline then
+    // ends the opening.
     assert.equal(ofShared, (await page.evaluate(() => window.hasFiredError)) ? notLoaded : SILENT);
     await page.evaluate(() => {
       window.Worker = class {

@@ -1,4 +1,5 @@
-// The endpoint's subscription against a scripted deployment: which failures end it, and what a new Router instance does to it.
+// The endpoint's subscription against a scripted deployment: which failures end it, and what a new Router instance does
+// to it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -181,7 +181,10 @@ describe("a deployment that asks for credentials", () => {
     );
   });
 
-  /** Opens Subscribe on a WebSocket as a browser does, and resolves with its subprotocol and its first frame or close code. */
+  /**
+   * Opens Subscribe on a WebSocket as a browser does, and resolves with its subprotocol and its first frame or close
+   * code.
+   */
   const openSocket = (...protocols) =>
     new Promise((resolve) => {
       const url = `${deployment.url.replace("http", "ws")}/xmtp.backend.v1.SubscriptionService/Subscribe`;

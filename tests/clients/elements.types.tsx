@@ -1,4 +1,7 @@
-/** Loose declarations of React would let any prop compile. This file fails then: `tsc -p web-client/tsconfig.types.json`. It is never run. */
+/**
+ * Loose declarations of React would let any prop compile. This file fails then:
+ * `tsc -p web-client/tsconfig.types.json`. It is never run.
+ */
 import { Chat } from "../../web-client/ts/react/chat/chat.js";
 
 // @ts-expect-error: a handler is a function.

@@ -1,4 +1,5 @@
-// Tests where an endpoint looks for the first post of an invitation. The calls go over HTTP, so that the test can get ahead of one.
+// Tests where an endpoint looks for the first post of an invitation. The calls go over HTTP, so that the test can get
+// ahead of one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -61,7 +61,10 @@ test("a mistaken option is refused with the name that was meant, and without its
   await assert.rejects(open({ signal: new AbortController() }), { message: /`signal`/ });
 });
 
-/** The exported functions and public methods in a declaration file that have a parameter named `options`, with its position. */
+/**
+ * The exported functions and public methods in a declaration file that have a parameter named `options`, with its
+ * position.
+ */
 function takingOptions(file) {
   const declarations = fs.readFileSync(new URL(file, DIST), "utf8").replace(/\/\*\*.*?\*\//gs, "");
   const signatures =

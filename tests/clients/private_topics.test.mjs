@@ -28,7 +28,8 @@ for (const { ids, ...expected } of VECTORS) {
       KEY_OF_B,
       conversationId(ids.map((byte) => ({ idBytes: Buffer.alloc(16, byte) }))),
     );
-    // The vectors expand the keys with an empty id. The browser tests open a real endpoint's frame, which covers the id.
+    // The vectors expand the keys with an empty id. The browser tests open a real endpoint's frame, which covers the
+    // id.
     const { group, seal } = topicKeys(secret, "");
     const frameHash = sha256(seal(Buffer.from("{}"))).toString("hex");
     assert.deepEqual({ secret: secret.toString("hex"), group: group.toString("hex"), frameHash }, expected);

@@ -12,7 +12,10 @@ import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, WITH_USERS } from "../support/users.mjs";
 
-/** `openings` has a `resolve`, a `reject` and an `onReadable` for each call of `open`. `steps` lists what was closed and reset. */
+/**
+ * `openings` has a `resolve`, a `reject` and an `onReadable` for each call of `open`. `steps` lists what was closed and
+ * reset.
+ */
 function scene(context) {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const openings = [];

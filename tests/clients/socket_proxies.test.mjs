@@ -19,8 +19,8 @@ before(async () => (deployment = await Deployment.start({ shards: 1 })));
 after(() => deployment?.stop().then(folder.remove));
 
 /**
- * Starts a proxy, and returns its address. `offer` edits the subprotocols that the server sees. `choose` picks the one that the
- * client sees. With `isMute`, the client's messages are dropped.
+ * Starts a proxy, and returns its address. `offer` edits the subprotocols that the server sees. `choose` picks the one
+ * that the client sees. With `isMute`, the client's messages are dropped.
  */
 function startProxy(t, { offer = (all) => all, choose, isMute = false }, target = deployment) {
   const proxy = net.createServer((client) => {

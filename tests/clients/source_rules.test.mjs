@@ -1,4 +1,5 @@
-// Searches the sources for mistakes that work on the author's machine (docs/decisions/0049), and for a send that nobody waits for.
+// Searches the sources for mistakes that work on the author's machine (docs/decisions/0049), and for a send that nobody
+// waits for.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

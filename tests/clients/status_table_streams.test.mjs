@@ -134,8 +134,8 @@ describe("the tables, on streams of deployments of their own", () => {
       assert.equal(error.code, Code.DeadlineExceeded);
     }));
 
-  // A deployment whose Started or Applied frame could exceed max_response_bytes does not start, so that row of the table
-  // cannot be provoked here. The session's unit tests cover it.
+  // A deployment whose Started or Applied frame could exceed max_response_bytes does not start, so that row of the
+  // table cannot be provoked here. The session's unit tests cover it.
   // CONF-096
   test("the smallest response budget has room for a full Started and a full Applied frame", () =>
     served(

@@ -1,6 +1,6 @@
 /**
- * A change to the public types can break an app's build without failing any test that runs. So these functions use the API as an app does,
- * and must compile: `tsc -p web-client/tsconfig.types.json`. This file is never run or shipped.
+ * A change to the public types can break an app's build without failing any test that runs. So these functions use the
+ * API as an app does, and must compile: `tsc -p web-client/tsconfig.types.json`. This file is never run or shipped.
  */
 import {
   ConclaveError,

@@ -1,4 +1,5 @@
-// Which tokens may name a user, and what one user learns of the others. No timing matters here, so the link is not delayed.
+// Which tokens may name a user, and what one user learns of the others. No timing matters here, so the link is not
+// delayed.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";

@@ -1,7 +1,8 @@
 // A small fuzzer for the TypeScript client, guided by V8's block coverage. `cargo xtask fuzz` starts it.
 //
-// It stands in for Jazzer.js, whose binaries need glibc 2.38 and so do not load on Debian 12. After the bundled target it
-// takes libFuzzer's arguments: options, then one input file or the corpus folders. New inputs go into the first folder.
+// It stands in for Jazzer.js, whose binaries need glibc 2.38 and so do not load on Debian 12. After the bundled target
+// it takes libFuzzer's arguments: options, then one input file or the corpus folders. New inputs go into the first
+// folder.
 
 import { hash } from "node:crypto";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";

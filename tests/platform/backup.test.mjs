@@ -41,7 +41,8 @@ describe("backup and restore", () => {
   const folder = temporaryFolder();
   const groups = Array.from({ length: 12 }, groupId);
   const state = path.join(folder.path, "state");
-  // A shard rounds a caller's use at random, to 256ths of the budget. With this budget the first publish always leaves a row.
+  // A shard rounds a caller's use at random, to 256ths of the budget. With this budget the first publish always leaves
+  // a row.
   const variables = { ...OPERATOR, CONCLAVE_BUDGET_MIB: "64" };
   const start = (state) => Deployment.start({ shards: 2, state, variables });
   let deployment;

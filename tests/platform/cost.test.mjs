@@ -8,7 +8,9 @@ import * as envelopes from "../support/envelopes.mjs";
 import { request } from "../support/raw.mjs";
 
 const ROWS_AN_ENVELOPE_MAX = 3;
-/** A storage budget writes a row at random, about once in 650 small envelopes. Larger budgets keep the count exact here. */
+/**
+ * A storage budget writes a row at random, about once in 650 small envelopes. Larger budgets keep the count exact here.
+ */
 const variables = { CONCLAVE_LIMITS_FACTOR: "1000000" };
 
 describe("the rows written", () => {

@@ -39,7 +39,10 @@ const post = (fields, { headers, body = publish() } = {}) =>
     body: Buffer.concat([head(fields), body]),
   });
 
-/** Opens a socket and sends `messages`. Collects the messages with a head frame in `answers`, and the others in `frames`. */
+/**
+ * Opens a socket and sends `messages`. Collects the messages with a head frame in `answers`, and the others in
+ * `frames`.
+ */
 async function openSocket(t, messages, headers = {}) {
   const socket = new WebSocket(deployment.url.replace("http", "ws") + SUBSCRIBE, {
     protocols: ["conclave.calls", "grpc-web"],

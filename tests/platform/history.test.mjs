@@ -1,5 +1,5 @@
-// Many clients at once, and a runtime that is killed again and again while they go on: what they saw must add up. Histories
-// that are wrong on purpose show that the recording reaches the checkers of tests/sim intact.
+// Many clients at once, and a runtime that is killed again and again while they go on: what they saw must add up.
+// Histories that are wrong on purpose show that the recording reaches the checkers of tests/sim intact.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";

@@ -1,4 +1,5 @@
-// What `conclave init` prints while npm works. A script plays npm; tests/release/quick_start.test.mjs runs the real one.
+// What `conclave init` prints while npm works. A script plays npm; tests/release/quick_start.test.mjs runs the real
+// one.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

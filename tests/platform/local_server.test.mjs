@@ -1,4 +1,5 @@
-// Tests the local server as a checkout runs it, and `cargo xtask dev` around it. tests/release tests it as users run it.
+// Tests the local server as a checkout runs it, and `cargo xtask dev` around it. tests/release tests it as users run
+// it.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

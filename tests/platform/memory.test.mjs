@@ -104,7 +104,10 @@ describe("requests that stop halfway", () => {
     };
   }
 
-  /** Publishes until `isEvicted`, because an early publish can overtake the stalled bytes. Resolves with the distinct outcomes. */
+  /**
+   * Publishes until `isEvicted`, because an early publish can overtake the stalled bytes. Resolves with the distinct
+   * outcomes.
+   */
   async function publishUntil(what, caller, isEvicted) {
     const outcomes = new Set();
     await until(what, async () => {

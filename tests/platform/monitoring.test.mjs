@@ -1,4 +1,5 @@
-// Tests that the alert rules and the dashboard in apps/cli/monitoring/ use only metrics and labels that a deployment exposes.
+// Tests that the alert rules and the dashboard in apps/cli/monitoring/ use only metrics and labels that a deployment
+// exposes.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

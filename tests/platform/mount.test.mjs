@@ -1,4 +1,5 @@
-// Which requests `routeConclave` takes, and what `authenticate` sees. tests/release/own_worker.test.mjs runs it in workerd.
+// Which requests `routeConclave` takes, and what `authenticate` sees. tests/release/own_worker.test.mjs runs it in
+// workerd.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// What the operator's commands do when an agent or a backup's files are not in order. A stand-in plays the agent's route, in front of
-// a real backend. `release/drill.test.mjs` runs the same commands with a real agent.
+// What the operator's commands do when an agent or a backup's files are not in order. A stand-in plays the agent's
+// route, in front of a real backend. `release/drill.test.mjs` runs the same commands with a real agent.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -19,7 +19,9 @@ const OPERATOR = "o".repeat(32);
 const daily = (count) => `${count}/86400`;
 const bearer = (token) => ({ authorization: `Bearer ${token}` });
 
-/** Repeats a call until the limit of `category` refuses it, at most 20 times. Returns how often it passed that limit. */
+/**
+ * Repeats a call until the limit of `category` refuses it, at most 20 times. Returns how often it passed that limit.
+ */
 async function passes(category, call) {
   for (let count = 0; count < 20; count += 1) {
     const error = await call().then(

@@ -1,4 +1,5 @@
-// Takes a deployment from 1 to 4 to 16 shards in the real runtime, under load, and kills it on the way. tests/sim tests the rules.
+// Takes a deployment from 1 to 4 to 16 shards in the real runtime, under load, and kills it on the way. tests/sim tests
+// the rules.
 
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
@@ -35,7 +36,10 @@ async function underLoad(url, grow) {
   assert.deepEqual(check(history), []);
 }
 
-/** Publishes one message of `bytes` to each of twelve new groups. Returns a function that asserts that all are still there. */
+/**
+ * Publishes one message of `bytes` to each of twelve new groups. Returns a function that asserts that all are still
+ * there.
+ */
 async function fill(url, bytes) {
   const texts = new Map(Array.from({ length: 12 }, () => [groupId(), randomBytes(bytes / 2).toString("hex")]));
   for (const [group, text] of texts) await connect(url).publish.publish({ envelopes: [groupMessage(group, text)] });
@@ -47,7 +51,10 @@ async function fill(url, bytes) {
   };
 }
 
-/** Claims six handles that begin with `prefix`. Returns a function that asserts that each is found, with its identity log. */
+/**
+ * Claims six handles that begin with `prefix`. Returns a function that asserts that each is found, with its identity
+ * log.
+ */
 async function claimHandles(client, prefix = "") {
   const inboxes = new Map();
   for (const handle of ["alice", "bobby", "carol", "david", "erika", "frank"].map((name) => prefix + name)) {
@@ -87,7 +94,10 @@ async function upload(client) {
 
 const postsOf = (endpoint, other) => Array.fromAsync(endpoint.history(other), ({ content }) => content[0].text);
 
-/** Opens two agents. Returns a function with which they post in turn. It resolves when both have certified all posts, in order. */
+/**
+ * Opens two agents. Returns a function with which they post in turn. It resolves when both have certified all posts, in
+ * order.
+ */
 async function converse(openAgent) {
   const sides = [
     { endpoint: await openAgent("ann"), other: "agent:ben" },

@@ -1,4 +1,5 @@
-// Runs the commands `reshard` and `status` against a scripted deployment, for the moments that a real one passes too quickly.
+// Runs the commands `reshard` and `status` against a scripted deployment, for the moments that a real one passes too
+// quickly.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +8,9 @@ import { reshard } from "../../apps/cli/operate/reshard.mjs";
 import { status } from "../../apps/cli/operate/storage.mjs";
 import { TemporaryFailure } from "../../apps/cli/shared/failure.mjs";
 
-/** Runs `reshard 2` on one shard, which copies from the first step until `abort-reshard`. `onAbort` hears that command. */
+/**
+ * Runs `reshard 2` on one shard, which copies from the first step until `abort-reshard`. `onAbort` hears that command.
+ */
 function run(step, onAbort = () => {}) {
   let reshardTo;
   const commands = {
@@ -31,7 +34,10 @@ const pressCtrlC = () => process.rawListeners("SIGINT").at(-1)();
 /** The time of `runScript`. It never goes back, because `progress` remembers when it last printed. */
 let nowMs = Date.now();
 
-/** Runs the command on `steps`, which are answers or errors and take `stepMs` each. Returns its result, and the lines that it printed. */
+/**
+ * Runs the command on `steps`, which are answers or errors and take `stepMs` each. Returns its result, and the lines
+ * that it printed.
+ */
 async function runScript(context, steps, stepMs = 10_000) {
   const printed = context.mock.method(console, "error", () => {}).mock;
   nowMs = Math.max(nowMs, Date.now());

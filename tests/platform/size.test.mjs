@@ -1,4 +1,5 @@
-// The size budgets of the Worker and the client (docs/decisions/0043-the-border-of-the-client.md). Only release builds meet them.
+// The size budgets of the Worker and the client (docs/decisions/0043-the-border-of-the-client.md). Only release builds
+// meet them.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

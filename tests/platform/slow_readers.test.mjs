@@ -12,7 +12,10 @@ import { DeafSocket, TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 
 const RESOURCE_EXHAUSTED = 8;
-/** Linux can grow the buffers of each of the two connections on a stream's way to 36 MB. Most runs need far less than this. */
+/**
+ * Linux can grow the buffers of each of the two connections on a stream's way to 36 MB. Most runs need far less than
+ * this.
+ */
 const BIG_ENVELOPES_MAX = 120;
 const BIG_BYTES = 1_000_000;
 const SUBSCRIBE_STATIC = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";

@@ -1,5 +1,6 @@
-// Tests the Worker's JavaScript when a call into WebAssembly traps before it returns, with a fake module and a fake runtime.
-// `failure.test.mjs` cannot reach that moment, because its failures run in a Rust task, after the call has returned.
+// Tests the Worker's JavaScript when a call into WebAssembly traps before it returns, with a fake module and a fake
+// runtime. `failure.test.mjs` cannot reach that moment, because its failures run in a Rust task, after the call has
+// returned.
 
 import assert from "node:assert/strict";
 import { registerHooks } from "node:module";
@@ -47,7 +48,10 @@ const { trap } = guardExports({
   },
 });
 
-/** wasm-bindgen starts an async function inside `new Promise`, so a trap at that point rejects the promise instead of throwing. */
+/**
+ * wasm-bindgen starts an async function inside `new Promise`, so a trap at that point rejects the promise instead of
+ * throwing.
+ */
 const TRAPS = { throws: trap, "rejects its promise": () => new Promise(trap) };
 
 beforeEach((context) => context.mock.method(console, "error", () => {}));

@@ -1,5 +1,5 @@
-// Follows docs/assistant.md in a browser, on the packed release and behind a slow link. A scripted server plays the model.
-// tests/agents/assistant_template.test.mjs has the rules of the template's Worker.
+// Follows docs/assistant.md in a browser, on the packed release and behind a slow link. A scripted server plays the
+// model. tests/agents/assistant_template.test.mjs has the rules of the template's Worker.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -76,7 +76,10 @@ function assertVerdicts({ verdicts, output }, ...expected) {
   assert.deepEqual(verdicts, Object.fromEntries(STEPS.map((step, at) => [step, expected[at] ?? "skipped"])), output);
 }
 
-/** Starts a proxy. `answer(request, response)` returns true if it has taken a request. `onSocket(client)` sees each WebSocket. */
+/**
+ * Starts a proxy. `answer(request, response)` returns true if it has taken a request. `onSocket(client)` sees each
+ * WebSocket.
+ */
 async function proxy(t, target, { answer, onSocket }) {
   const server = http.createServer((request, response) => {
     if (answer?.(request, response)) return;

@@ -1,4 +1,5 @@
-// The rules by which `conclave check` names a fault. The answers have the forms in which Cloudflare and the backend send them.
+// The rules by which `conclave check` names a fault. The answers have the forms in which Cloudflare and the backend
+// send them.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,10 +1,11 @@
-// Checks that a member on this build and a member on another release can talk to each other, through a backend on either one.
+// Checks that a member on this build and a member on another release can talk to each other, through a backend on
+// either one.
 //
 //     cargo xtask release --for-tests
 //     node tests/release/compatibility.mjs FOLDER
 //
-// FOLDER contains the other release's `.tgz` files. This is a step of preparing a version (docs/releases.md). The file's name lacks
-// `.test` so that CI does not run it.
+// FOLDER contains the other release's `.tgz` files. This is a step of preparing a version (docs/releases.md). The
+// file's name lacks `.test` so that CI does not run it.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,4 +1,5 @@
-// Runs examples/deal-room on the packed release, in Chromium. One deal goes through a dispute, and support reads what has happened.
+// Runs examples/deal-room on the packed release, in Chromium. One deal goes through a dispute, and support reads what
+// has happened.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -17,7 +18,10 @@ const ANN = "ann@example.org";
 const BEN = "ben@example.org";
 const SUPPORT = "support@example.org";
 
-/** Gives a dishonest person the library, as the browser's console would. Also tells the test when the Registry has heard of a visit. */
+/**
+ * Gives a dishonest person the library, as the browser's console would. Also tells the test when the Registry has heard
+ * of a visit.
+ */
 const CONSOLE = `
   import { Endpoint, withContext } from "@conclave/client";
   import { deviceOf } from "@conclave/client/app";
@@ -233,7 +237,8 @@ describe("a dispute in the deal room", () => {
     await postOf(laptop.ann, "Are you on your phone?", "certified");
     await hasMovedTo(2);
 
-    // Wednesday: Ben opens his laptop, which signs Monday's posts. He continues there, after Ann has glanced at her phone.
+    // Wednesday: Ben opens his laptop, which signs Monday's posts. He continues there, after Ann has glanced at her
+    // phone.
     await leave(phone.ben);
     await laptop.ben.goto(room);
     await postOf(laptop.ann, "A sign for 90 EUR?", "certified");

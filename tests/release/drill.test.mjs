@@ -1,5 +1,6 @@
-// The drill of a lost server and a lost browser, on the packed starter. Its commands and edits come from docs/backup.md and
-// docs/operations.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends on a race.
+// The drill of a lost server and a lost browser, on the packed starter. Its commands and edits come from docs/backup.md
+// and docs/operations.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends
+// on a race.
 //
 // Users keep coming: at each step a new browser opens the app and stays, and asks for the assistant.
 
@@ -160,7 +161,8 @@ test("a post and its file outlast the server, their author's browser and 400 day
   const assertPast = (time) => assert.ok(startMs <= Date.parse(time) && Date.parse(time) <= backupMs, time);
   await post(ann, "After the backup");
 
-  // Pin the key as the backup says. Lose the server and a browser. The first user comes before the operator has noticed.
+  // Pin the key as the backup says. Lose the server and a browser. The first user comes before the operator has
+  // noticed.
   await dana.context().close();
   await stop();
   setVariable(pin);
@@ -235,8 +237,8 @@ test("a post and its file outlast the server, their author's browser and 400 day
   await stop();
   assert.deepEqual(rowsWith(machine, USER), []);
 
-  // Ben's exports prove Dana's post and file under the first key, and the old one keeps its date. Only their ends are in doubt:
-  // the browsers confirmed the old one by their real clocks, and the lost browser cannot confirm the new one.
+  // Ben's exports prove Dana's post and file under the first key, and the old one keeps its date. Only their ends are
+  // in doubt: the browsers confirmed the old one by their real clocks, and the lost browser cannot confirm the new one.
   async function verifyOffer(file) {
     const { findings, result } = JSON.parse(await machine.run(6, "verify", file, QUOTE.name, "--key", key, "--json"));
     const doubts = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);

@@ -1,5 +1,5 @@
-// Runs the starter with real logins, in Chromium, over a delayed link, and with lifetimes of seconds. The logins are the files of
-// examples/logins, set up as docs/login.md says. Each group has one app, and its tests continue one story.
+// Runs the starter with real logins, in Chromium, over a delayed link, and with lifetimes of seconds. The logins are
+// the files of examples/logins, set up as docs/login.md says. Each group has one app, and its tests continue one story.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -1,6 +1,6 @@
-// Saves a deployment, three agents' stores and the starter app as this checkout's build writes them, for the upgrade test of later
-// releases. Run it on the commit of a release, after `cargo xtask release --for-tests`. See docs/releases.md. An argument names
-// another file to write.
+// Saves a deployment, three agents' stores and the starter app as this checkout's build writes them, for the upgrade
+// test of later releases. Run it on the commit of a release, after `cargo xtask release --for-tests`. See
+// docs/releases.md. An argument names another file to write.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";

@@ -1,6 +1,6 @@
-// Follows docs/quick-start.md on a machine without Rust, and tests the chat that it makes. The commands, addresses and buttons come
-// from the page. Only the port differs, and a slow link is in front of it. There is one install, so each test continues where the one
-// before ended, and the plain template takes over the chat's packages.
+// Follows docs/quick-start.md on a machine without Rust, and tests the chat that it makes. The commands, addresses and
+// buttons come from the page. Only the port differs, and a slow link is in front of it. There is one install, so each
+// test continues where the one before ended, and the plain template takes over the chat's packages.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -91,7 +91,9 @@ describe("the quick start", () => {
     app = await appBehindLink();
   }
 
-  /** Vite loads the Worker at its first request. On a busy machine, that takes longer than a page waits for an answer. */
+  /**
+   * Vite loads the Worker at its first request. On a busy machine, that takes longer than a page waits for an answer.
+   */
   const loadWorker = () => fetch(`${app.backend}/verify/`);
 
   /** Stops the server, and continues in a new app. It takes over the packages, so it must need no others. */

@@ -1,5 +1,5 @@
-// Runs the starter inside Sentry's wrappers, which replace `env`, `ctx`, namespaces, buckets and storage with objects of their own.
-// The link is not delayed, because this tests the Worker's bindings and not the client.
+// Runs the starter inside Sentry's wrappers, which replace `env`, `ctx`, namespaces, buckets and storage with objects
+// of their own. The link is not delayed, because this tests the Worker's bindings and not the client.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

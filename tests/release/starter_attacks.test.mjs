@@ -1,5 +1,5 @@
-// Attacks the memory of the packed starter under `wrangler dev`, where no gateway protects it. The diagnostics are the figures of
-// decision 0047. There is no delayed link, because the times are those of the server.
+// Attacks the memory of the packed starter under `wrangler dev`, where no gateway protects it. The diagnostics are the
+// figures of decision 0047. There is no delayed link, because the times are those of the server.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -37,7 +37,10 @@ after(async () => {
   await machine.stop();
 });
 
-/** Publishes 500 KB as an honest user, and posts to the assistant. A post is certified only after the assistant has received it. */
+/**
+ * Publishes 500 KB as an honest user, and posts to the assistant. A post is certified only after the assistant has
+ * received it.
+ */
 async function assertServed(t) {
   const publish = bodyOf("PublishRequest", { envelopes: [groupMessageOf(500_000)] });
   const timed = async (what, work) => {

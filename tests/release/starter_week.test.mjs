@@ -1,5 +1,6 @@
-// Four people use the chat starter for a week, each with a laptop and a phone. Each day continues where the one before ended, and pages
-// really close. After each step, no post on an open page may wait in silence. The days are only names: the backend's clock is the real one.
+// Four people use the chat starter for a week, each with a laptop and a phone. Each day continues where the one before
+// ended, and pages really close. After each step, no post on an open page may wait in silence. The days are only names:
+// the backend's clock is the real one.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -137,7 +138,10 @@ async function person(email) {
   return { email, phone, laptop: await Device.signIn(email) };
 }
 
-/** Each uncertified post names members whose device is really away or a post above it, or asks its author to return, or has failed and offers a way on. */
+/**
+ * Each uncertified post names members whose device is really away or a post above it, or asks its author to return, or
+ * has failed and offers a way on.
+ */
 async function assertExplained(device) {
   const { notices, outcomes } = await device.look();
   const members = devices.filter(({ name }) => device.page.url().includes(name));

@@ -1,5 +1,6 @@
-// Runs the packed release, with its default settings, on the data of each published release. `make_fixture.mjs` records that data.
-// It also rehearses the next upgrade: it records this build, and opens the result with the client of an invented next release.
+// Runs the packed release, with its default settings, on the data of each published release. `make_fixture.mjs` records
+// that data. It also rehearses the next upgrade: it records this build, and opens the result with the client of an
+// invented next release.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

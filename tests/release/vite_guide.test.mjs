@@ -1,5 +1,6 @@
-// Follows docs/vite.md in `support/existing_app`, a marketplace with its own Worker and login that knows nothing of Conclave. Every
-// change comes from the page. The link is not delayed, because this tests the page. Each test continues the one before.
+// Follows docs/vite.md in `support/existing_app`, a marketplace with its own Worker and login that knows nothing of
+// Conclave. Every change comes from the page. The link is not delayed, because this tests the page. Each test continues
+// the one before.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -37,7 +38,10 @@ describe("the guide for an existing app", () => {
   const user = new UserMachine();
   let browser, pushService, server, origin, seller, buyer;
 
-  /** A real install would double this test's time, and quick_start.test.mjs has one. Only Cloudflare's plugin is not in the checkout. */
+  /**
+   * A real install would double this test's time, and quick_start.test.mjs has one. Only Cloudflare's plugin is not in
+   * the checkout.
+   */
   async function installQuickly() {
     assert.equal(install.code, `npm install ${PACKAGES.map((name) => `./packages/${archiveName(name)}`).join(" ")}\n`);
     user.unpack(...PACKAGES).linkDependencies();

@@ -1,4 +1,5 @@
-// Where the links in the assistant template's Markdown end. web-client/ts/rules/content/links.test.mjs tests plain text.
+// Where the links in the assistant template's Markdown end. web-client/ts/rules/content/links.test.mjs tests plain
+// text.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,5 @@
-// Tests the rules of examples/deal-room against a dishonest party. The files of this name in tests/agents and tests/release run
-// its witnesses, and the whole app.
+// Tests the rules of examples/deal-room against a dishonest party. The files of this name in tests/agents and
+// tests/release run its witnesses, and the whole app.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -198,7 +198,10 @@ test("closing a deleted deal does not bring it back", () => {
   assert.equal(record.deal, undefined);
 });
 
-/** The sentences of support's page about silences. Each post is its author and its time, and the browsers of `signers` have signed it. */
+/**
+ * The sentences of support's page about silences. Each post is its author and its time, and the browsers of `signers`
+ * have signed it.
+ */
 function silencesOf(times, now, signers = []) {
   const posts = times.map(([author, at]) => entry(post("first", author, String(at))));
   const notes = times.map(([author, at]) => ({

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// The chat's draft across reloads, tabs and crashes. It runs in the world of the simulated year, without React or a browser.
+// The chat's draft across reloads, tabs and crashes. It runs in the world of the simulated year, without React or a
+// browser.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// A fault that the simulated year has found. A change of its events could make the seeds miss it, so it has this script.
+// A fault that the simulated year has found. A change of its events could make the seeds miss it, so it has this
+// script.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,5 @@
-// A recorded store or deployment stands for a release's data, which no later commit can change. A new layout needs a new file.
+// A recorded store or deployment stands for a release's data, which no later commit can change. A new layout needs a
+// new file.
 
 import assert from "node:assert/strict";
 import { hash } from "node:crypto";

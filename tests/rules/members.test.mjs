@@ -1,5 +1,6 @@
 // @ts-nocheck
-// What a view says of a member who has moved or does not exist, and of somebody else's link. It runs in the world of the simulated year.
+// What a view says of a member who has moved or does not exist, and of somebody else's link. It runs in the world of
+// the simulated year.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -137,7 +138,10 @@ test("somebody else's link is refused before any post, and begins no larger grou
   assert.deepEqual(await done(ben.conversations()), []);
 });
 
-/** Opens a view of one group on each of `count` devices, and leaves them quiet. The next periodic lookup is 12 minutes away. */
+/**
+ * Opens a view of one group on each of `count` devices, and leaves them quiet. The next periodic lookup is 12 minutes
+ * away.
+ */
 async function quietGroup(count) {
   const page = bensPage();
   const others = Array.from({ length: count - 1 }, (_, index) => page.open(`pc-${index}`, `user:member-${index}`));

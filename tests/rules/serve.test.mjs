@@ -1,5 +1,6 @@
 // @ts-nocheck
-// Which messages `serve` keeps from its handler. It runs in the world of the simulated year, so the order of events is exact.
+// Which messages `serve` keeps from its handler. It runs in the world of the simulated year, so the order of events is
+// exact.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// Strangers choose how many conversations a person has, and must not push out those that she knows. It runs in the world of the simulated year.
+// Strangers choose how many conversations a person has, and must not push out those that she knows. It runs in the
+// world of the simulated year.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +14,10 @@ import { Process } from "../support/year/process.mjs";
 import { SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
 
-/** Ben has written to Ann, who knows him. Then each of a stranger's devices has written its number to her, and to Ben too if `inGroups`. */
+/**
+ * Ben has written to Ann, who knows him. Then each of a stranger's devices has written its number to her, and to Ben
+ * too if `inGroups`.
+ */
 async function flooded(count, { inGroups = false } = {}) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// Counts the calls that a page's views make to the engine. It runs in the world of the simulated year, so the counts depend on no timing.
+// Counts the calls that a page's views make to the engine. It runs in the world of the simulated year, so the counts
+// depend on no timing.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -43,7 +44,10 @@ async function readerWith(count, user) {
   return { world, engine, authors, post };
 }
 
-/** Opens a page with the list and one view, which marks its rows as read. `taken` returns the counts since its last call. */
+/**
+ * Opens a page with the list and one view, which marks its rows as read. `taken` returns the counts since its last
+ * call.
+ */
 function openPage(engine, author) {
   const process = new Process(engine);
   const call = process.call.bind(process);

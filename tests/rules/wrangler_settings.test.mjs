@@ -7,7 +7,10 @@ import { parse as parseToml } from "smol-toml";
 import { root } from "../support/project.mjs";
 import { read, samplesOf } from "../support/samples.mjs";
 
-/** The settings that every Worker with the backend or an agent needs. 300,000 ms is the highest CPU limit that Cloudflare allows. */
+/**
+ * The settings that every Worker with the backend or an agent needs. 300,000 ms is the highest CPU limit that
+ * Cloudflare allows.
+ */
 const SHARED = {
   compatibility_flags: ["global_fetch_strictly_public", "no_web_socket_compression"],
   limits: { cpu_ms: 300_000 },

@@ -10,8 +10,8 @@ const AXE = fs.readFileSync(new URL(import.meta.resolve("axe-core/axe.min.js")),
 const RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 
 /**
- * Fails if the page, as it is now, breaks a rule of WCAG 2.2 AA or is wider than its window. `except` names axe rules to ignore.
- * `only` names the rules or tags to run.
+ * Fails if the page, as it is now, breaks a rule of WCAG 2.2 AA or is wider than its window. `except` names axe rules
+ * to ignore. `only` names the rules or tags to run.
  * @param {Page} page @param {{ except?: string[], only?: string[] }} [options]
  */
 export async function assertAccessible(page, { except = [], only = RULES } = {}) {
@@ -32,7 +32,8 @@ export async function assertAccessible(page, { except = [], only = RULES } = {})
 }
 
 /**
- * Checks the page in the dark theme and then in the light one. They differ only in colours, so the other rules run once.
+ * Checks the page in the dark theme and then in the light one. They differ only in colours, so the other rules run
+ * once.
  * @param {Page} page
  */
 export async function assertAccessibleInBothThemes(page) {

@@ -20,8 +20,8 @@ import { root } from "./project.mjs";
 const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 /**
- * V8 ends workerd when the heap cannot stay within this many MiB. That catches a peak between two samples of `Limits`. The flag does not
- * cover buffers and WebAssembly memories, which `Limits` counts.
+ * V8 ends workerd when the heap cannot stay within this many MiB. That catches a peak between two samples of `Limits`.
+ * The flag does not cover buffers and WebAssembly memories, which `Limits` counts.
  */
 const HEAP_LIMIT = `--max-heap-size=${Math.floor(CLOUDFLARE.memoryBytes / 2 ** 20)}`;
 const OUT_OF_HEAP = "JavaScript heap out of memory";
@@ -53,7 +53,8 @@ export class AgentObjects {
 
   /**
    * Bundles and starts the Worker. It gets the variables `CONCLAVE_URL`, `PUBLIC_URL` and `CREDENTIAL`.
-   * @param {string | Record<string, string>} deployment Its address. Or its variables, if the Worker has the backend in it.
+   * @param {string | Record<string, string>} deployment Its address. Or its variables, if the Worker has the backend in
+   *   it.
    * @param {string} [entry] A path in the checkout. @param {string} [className]
    */
   async start(deployment, entry = "tests/support/agent_objects/worker.js", className = "Agent") {

@@ -20,7 +20,8 @@ const FLAGS = [
 const THRIFTY_FLAGS = [
   // Most pages end within seconds, before optimised code has paid for its compilation.
   "--js-flags=--wasm-tiering-budget=60000000",
-  // This list replaces Playwright's, whose screenshots need the first feature. The last one hardens the browser's own memory.
+  // This list replaces Playwright's, whose screenshots need the first feature. The last one hardens the browser's own
+  // memory.
   "--enable-features=CDPScreenshotNewSurface,NetworkServiceInProcess2,PartitionAllocBackupRefPtr:brp-mode/disabled",
   "--in-process-gpu",
 ];
@@ -62,7 +63,8 @@ export function watch(page, name) {
   const said = [];
   page.on("pageerror", (error) => said.push(`${name}: uncaught ${error.stack ?? error}`));
   page.on("console", (line) => {
-    // The ordinary browser asks for an icon by itself. A route for it would slow down every request, and turn off the cache.
+    // The ordinary browser asks for an icon by itself. A route for it would slow down every request, and turn off the
+    // cache.
     if (line.location().url.endsWith("/favicon.ico")) return;
     if (line.type() === "error") said.push(`${name}: ${line.text()}`);
   });

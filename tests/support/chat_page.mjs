@@ -34,7 +34,8 @@ export async function exportTo(page, file) {
 }
 
 /**
- * Waits until the browser has drawn the page, and has told the chat what is on the screen. Unlike a person, a test can answer before that.
+ * Waits until the browser has drawn the page, and has told the chat what is on the screen. Unlike a person, a test can
+ * answer before that.
  * @param {Page} page
  */
 export function drawn(page) {

@@ -1,21 +1,25 @@
 // Counts what Cloudflare limits and local workerd does not, and fails the tests that pass a limit. Start at `Limits`.
 //
-// No test has to ask for it. `AgentObjects` watches its runtime, and `UserMachine` every Worker with our backend that wrangler, Vite or
-// `conclave/testing` runs. Their `stop()` throws. `cloudflare_limits/probe.js` does the counting, inside the isolate.
+// No test has to ask for it. `AgentObjects` watches its runtime, and `UserMachine` every Worker with our backend that
+// wrangler, Vite or `conclave/testing` runs. Their `stop()` throws. `cloudflare_limits/probe.js` does the counting,
+// inside the isolate.
 //
-// This is a model of Cloudflare, from its documentation. An *event* is a request, an RPC call, a WebSocket message or an alarm. All that an
-// object does counts for its newest event, as on Cloudflare.
+// This is a model of Cloudflare, from its documentation. An *event* is a request, an RPC call, a WebSocket message or
+// an alarm. All that an object does counts for its newest event, as on Cloudflare.
 //
-// - `cpuMs`: the CPU time of workerd's main thread, never the time on the clock. About ten times a second it is divided among the events, by how
-//   long each seemed to run. So it is good for seconds, not for milliseconds. It includes SQLite and a little of the probe's own work,
-//   and is always 0 outside Linux. After a wait, it misses up to 60 ms of computation that calls nothing of the runtime.
-// - `memoryBytes`: the JavaScript heap, buffers, blobs and WebAssembly memories, after a garbage collection. That is what V8 reports: the
-//   runtime's own buffers are missing, and quick builds take more. It is sampled, so a short peak, or the last 8 MiB of a peak, can be
-//   missed. Here the Worker and all its objects share one isolate, which is the worst case on Cloudflare.
-// - `depth`: the invocations in one chain of calls through bindings. An alarm begins a new chain. A chain is not followed over the network.
+// - `cpuMs`: the CPU time of workerd's main thread, never the time on the clock. About ten times a second it is divided
+//   among the events, by how long each seemed to run. So it is good for seconds, not for milliseconds. It includes
+//   SQLite and a little of the probe's own work, and is always 0 outside Linux. After a wait, it misses up to 60 ms of
+//   computation that calls nothing of the runtime.
+// - `memoryBytes`: the JavaScript heap, buffers, blobs and WebAssembly memories, after a garbage collection. That is
+//   what V8 reports: the runtime's own buffers are missing, and quick builds take more. It is sampled, so a short peak,
+//   or the last 8 MiB of a peak, can be missed. Here the Worker and all its objects share one isolate, which is the
+//   worst case on Cloudflare.
+// - `depth`: the invocations in one chain of calls through bindings. An alarm begins a new chain. A chain is not
+//   followed over the network.
 // - `subrequests`: one event's calls of `fetch`, of objects and of entrypoints. Calls of R2 are missing.
-// - `rowBytes`: the values that one SQL statement binds, or the largest of them if it inserts several rows. `storage.kv` is missing, also
-//   from `rowsRead` and `rowsWritten`.
+// - `rowBytes`: the values that one SQL statement binds, or the largest of them if it inserts several rows.
+//   `storage.kv` is missing, also from `rowsRead` and `rowsWritten`.
 //
 // The last 150 ms of a runtime that is killed are not counted.
 
@@ -73,7 +77,10 @@ export class Limits {
     return counts;
   }
 
-  /** Stops the probes' timers and samples of memory, which cost more CPU time than a short event. Rows are still counted. Returns a function that resumes them. */
+  /**
+   * Stops the probes' timers and samples of memory, which cost more CPU time than a short event. Rows are still
+   * counted. Returns a function that resumes them.
+   */
   async pause() {
     let resume = () => {};
     this.#paused = new Promise((resolve) => (resume = resolve));

@@ -11,7 +11,9 @@ export function demoOf(suite) {
   /** Returns a unique agent name. */
   const named = (/** @type {string} */ name) => `${name}-${(sequence += 1)}`;
 
-  /** Creates a separate profile, as for another user. It draws no transitions; the playground's first posts run those. */
+  /**
+   * Creates a separate profile, as for another user. It draws no transitions; the playground's first posts run those.
+   */
   const profile = () => suite.browser.newContext({ reducedMotion: "reduce" });
 
   /** Opens a new agent in a new profile. */

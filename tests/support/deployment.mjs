@@ -27,15 +27,18 @@ const SERVER = "apps/cli/tools/serve.mjs";
 const GATEWAY = "target/debug/conclave-gateway";
 const OBJECTS = /^objects keep their storage in (.+)\n/m;
 
-/** Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its WebSocket. */
+/**
+ * Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its
+ * WebSocket.
+ */
 export const CALLS_OVER_HTTP = { CONCLAVE_SOCKET_CALLS: "0" };
 
 /** The option for tests of views and logins. Several of their faults did not show on loopback. */
 export const DELAYED = { tripMs: 50 };
 
 /**
- * An install leaves thousands of files, and a disk may take milliseconds for each. Unlike `rmSync`, `rm` deletes several at once.
- * It runs in a child, so that this call blocks: a process that exits waits for no promise.
+ * An install leaves thousands of files, and a disk may take milliseconds for each. Unlike `rmSync`, `rm` deletes
+ * several at once. It runs in a child, so that this call blocks: a process that exits waits for no promise.
  * @param {string} folder
  */
 function removeFolder(folder) {

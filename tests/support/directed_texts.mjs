@@ -12,7 +12,10 @@ const CONTROLS = {
   "}": "\u2069",
 };
 
-/** Reads `>` as LRM, `<` as RLM, `«` as ALM, `[` as LRI, `]` as RLI, `{` as FSI, `}` as PDI, and `@` as a Hebrew word. @param {string} text */
+/**
+ * Reads `>` as LRM, `<` as RLM, `«` as ALM, `[` as LRI, `]` as RLI, `{` as FSI, `}` as PDI, and `@` as a Hebrew
+ * word. @param {string} text
+ */
 const spelt = (text) => text.replaceAll("@", "שלום").replace(/./g, (sign) => Reflect.get(CONTROLS, sign) ?? sign);
 
 /** @param {string} locale */

@@ -5,7 +5,10 @@ import { frame } from "./raw.mjs";
 import { decode, encode } from "./wire.mjs";
 
 /** @typedef {{ path: string, method: string | undefined, body: Buffer, headers: Headers }} Call */
-/** @typedef {(call: Call, pass: () => Promise<Response>) => Response | undefined | Promise<Response | undefined>} Handler */
+/**
+ * @typedef {(call: Call, pass: () => Promise<Response>) => Response | undefined | Promise<Response | undefined>}
+ *   Handler
+ */
 
 /**
  * A gRPC-Web response of frames.

@@ -15,7 +15,8 @@ export const SCRIPT = "conclave";
 
 /**
  * Starts an emulator. `variables` may be strings or other JSON values. `state` is an optional folder to persist in.
- * @param {{ variables: object, state?: string, bindings?: object, testBuild?: boolean, inspectorPort?: number }} options
+ * @param {{ variables: object, state?: string, bindings?: object, testBuild?: boolean, inspectorPort?: number }}
+ *   options
  * @returns {Emulator}
  */
 export function startEmulator({ variables, state, bindings, testBuild = false, inspectorPort }) {

@@ -267,7 +267,9 @@ export class EndpointPage {
     return this.page.evaluate((of) => void (window.agents[of].events.length = 0), name);
   }
 
-  /** Closes all agents and removes all routes. The next test can then use the page, whose module is already compiled. */
+  /**
+   * Closes all agents and removes all routes. The next test can then use the page, whose module is already compiled.
+   */
   async clear() {
     await this.page.unrouteAll({ behavior: "ignoreErrors" });
     await this.page.evaluate(async () => {

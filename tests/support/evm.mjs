@@ -17,7 +17,8 @@ import { SOON_MS, until } from "./until.mjs";
 /** @typedef {{ status?: number, headers?: Record<string, string>, body: unknown } | typeof HANG} Answer */
 /**
  * Answers in place of a node. `honest` asks the real node, optionally with another call.
- * @typedef {(call: Call, honest: (changed?: Call) => Promise<Reply>, nodeUrl: string) => Answer | Promise<Answer>} Manner
+ * @typedef {(call: Call, honest: (changed?: Call) => Promise<Reply>, nodeUrl: string) => Answer | Promise<Answer>}
+ *   Manner
  */
 
 const require = createRequire(import.meta.url);

@@ -17,7 +17,9 @@ import { encode } from "./wire.mjs";
  * @property {Record<string, string>} [headers]
  */
 /** @typedef {Record<string, number>} Counts */
-/** @typedef {Target & { signal: AbortSignal, counts?: Counts }} Attacker A target that is called until `signal` aborts. */
+/**
+ * @typedef {Target & { signal: AbortSignal, counts?: Counts }} Attacker A target that is called until `signal` aborts.
+ */
 
 export const PUBLISH = "/xmtp.backend.v1.PublishService/Publish";
 export const QUERY = "/xmtp.backend.v1.QueryService/Query";
@@ -81,7 +83,8 @@ function outcomeOf(response) {
 
 /**
  * Repeats a call on several connections until `target.signal` aborts. Resolves with the counts: `admitted`, `refused`,
- * the `bytes` of admitted requests, and one count for each reason of a refusal. A test can watch them as `target.counts`.
+ * the `bytes` of admitted requests, and one count for each reason of a refusal. A test can watch them as
+ * `target.counts`.
  * @param {Attacker} target @param {{ connections: number, path: string, body: () => Buffer }} options
  */
 export async function flood(target, { connections, path, body }) {

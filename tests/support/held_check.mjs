@@ -1,5 +1,5 @@
-// Holds the check of a store while a test looks at the early rows. The check gives way to early reads for a limited time, so a stopped
-// clock holds it.
+// Holds the check of a store while a test looks at the early rows. The check gives way to early reads for a limited
+// time, so a stopped clock holds it.
 
 /** Runs in the page or worker that opens the store, before it does. */
 export function holdCheck() {

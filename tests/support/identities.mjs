@@ -81,8 +81,8 @@ export function installation() {
 }
 
 /**
- * The same installation, signing with a random nonce. Ed25519 is deterministic only for honest signers: the owner of a key
- * can make any number of valid signatures of one text (RFC 8032, section 5.1.6).
+ * The same installation, signing with a random nonce. Ed25519 is deterministic only for honest signers: the owner of a
+ * key can make any number of valid signatures of one text (RFC 8032, section 5.1.6).
  * @param {Installation} own @returns {Installation}
  */
 export function withRandomNonce(own) {

@@ -1,5 +1,5 @@
-// Node's `fetch` gives up after 300 seconds without headers or data. Importing this module lowers both limits to the least
-// that Node can measure, about a second, so that a test meets them at once.
+// Node's `fetch` gives up after 300 seconds without headers or data. Importing this module lowers both limits to the
+// least that Node can measure, about a second, so that a test meets them at once.
 
 import assert from "node:assert/strict";
 import http from "node:http";

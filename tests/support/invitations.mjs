@@ -20,7 +20,8 @@ export const invitationAt = (page, name, address) =>
   );
 
 /**
- * Sends a valid invitation and waits for its event. The victim, which must admit nobody, has then read all earlier ones.
+ * Sends a valid invitation and waits for its event. The victim, which must admit nobody, has then read all earlier
+ * ones.
  * @param {EndpointPage} page @param {Agent} signer @param {Member} victim @param {(Agent | Member)[]} [members]
  */
 export async function inviteAndWait(page, signer, victim, members = [signer, victim]) {

@@ -1,7 +1,8 @@
 // A member who lies about what he announces, against real endpoints. Start at `Liar.announce`.
 //
-// No endpoint lies, so he uses two. A copy of his store announces posts, over a network that spoils everything but their notices. His real
-// store knows nothing of these posts, and can later have any others certified, also under their ids.
+// No endpoint lies, so he uses two. A copy of his store announces posts, over a network that spoils everything but
+// their notices. His real store knows nothing of these posts, and can later have any others certified, also under their
+// ids.
 
 /** @import { TestContext } from "node:test" */
 /** @import { Address, Content } from "@conclave/client" */
@@ -13,7 +14,10 @@ import { Endpoint } from "../../target/client-package/dist/node.js";
 import { SOON_MS, until } from "./until.mjs";
 import { decode, encode } from "./wire.mjs";
 
-/** @typedef {{ url: string, store: string, name?: string, credential?: string, headers?: Record<string, string> }} Options */
+/**
+ * @typedef {{ url: string, store: string, name?: string, credential?: string, headers?: Record<string, string> }}
+ *   Options
+ */
 /** @typedef {(url: string, init: RequestInit) => Promise<Response>} Fetch */
 /** @typedef {GroupMessage["payload"]["value"] & { senderHmac?: Uint8Array }} Message */
 /** @typedef {(messages: Message[]) => Message[]} Choice */
@@ -31,7 +35,10 @@ const hashOf = (envelope) => hash("sha256", encode("xmtp.backend.v1.ClientEnvelo
 /** @param {Endpoint} endpoint */
 const settled = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(SOON_MS) });
 
-/** The network of a copy. It changes one bit of some published messages: the backend stores them, and no member can open them. */
+/**
+ * The network of a copy. It changes one bit of some published messages: the backend stores them, and no member can open
+ * them.
+ */
 class SpoilingNetwork {
   #choose;
   #cut = new AbortController();
@@ -106,7 +113,8 @@ export class Liar {
   }
 
   /**
-   * Makes a post that nobody learns of, so that another liar can name its `hash`. Pass the result to `announce` or `certify`.
+   * Makes a post that nobody learns of, so that another liar can name its `hash`. Pass the result to `announce` or
+   * `certify`.
    * @param {Address} address @param {Content} content
    */
   async prepare(address, content) {
@@ -124,7 +132,8 @@ export class Liar {
   }
 
   /**
-   * Announces and proposes a post, never signs it, and goes away for good. The others lock it, so they can certify nothing more.
+   * Announces and proposes a post, never signs it, and goes away for good. The others lock it, so they can certify
+   * nothing more.
    * @param {Address} address @param {string | Content} content
    */
   async proposeUnsigned(address, content) {
@@ -140,8 +149,9 @@ export class Liar {
   }
 
   /**
-   * Comes back, and proposes these posts in this order. Pass what `announce` returned to keep his word, `{ ...post, content }` to replace a
-   * text, and `{ content }` for a post that he had not announced. It does not wait for the other members, who must be online to certify.
+   * Comes back, and proposes these posts in this order. Pass what `announce` returned to keep his word,
+   * `{ ...post, content }` to replace a text, and `{ content }` for a post that he had not announced. It does not wait
+   * for the other members, who must be online to certify.
    * @param {Address} address @param {Post[]} posts
    */
   async certify(address, posts) {
@@ -158,7 +168,10 @@ export class Liar {
     online.resolve(undefined);
   }
 
-  /** A send draws its post's id before it awaits anything. @param {Endpoint} endpoint @param {Address} address @param {Post} post */
+  /**
+   * A send draws its post's id before it awaits anything. @param {Endpoint} endpoint @param {Address} address @param
+   * {Post} post
+   */
   async #store(endpoint, address, { content, postId }) {
     const id = postId && Buffer.from(postId.slice("pst_".length), "base64url");
     const random = id ? this.#t.mock.method(crypto, "getRandomValues", () => id, { times: 1 }) : undefined;

@@ -1,12 +1,16 @@
-// Writes long certified histories straight into a store. Sending ten thousand posts would take a quarter of an hour. So two posts of
-// each conversation are really sent, and the others are copies of the second, with new ids and real signatures. Start at `writeLongHistory`.
+// Writes long certified histories straight into a store. Sending ten thousand posts would take a quarter of an hour. So
+// two posts of each conversation are really sent, and the others are copies of the second, with new ids and real
+// signatures. Start at `writeLongHistory`.
 
 /** @import { KeyObject } from "node:crypto" */
 /** @import { Page } from "playwright-core" */
 import { createHash, createPrivateKey, randomBytes, sign } from "node:crypto";
 
 /** @typedef {{ payload: string, signatures: { protected: string }[] }} SignedMessage */
-/** @typedef {{ conversation_id: string, head_record_hash: string, head_ordinal: number }} State The row has more fields, which stay. */
+/**
+ * @typedef {{ conversation_id: string, head_record_hash: string, head_ordinal: number }} State The row has more fields,
+ *   which stay.
+ */
 
 /** The text of every post: 100 bytes. */
 export const POST_TEXT = "A post of ordinary length, as people write them. ".repeat(3).slice(0, 100);
@@ -56,8 +60,8 @@ function signerOf({ payload, signatures: [header] }, keys) {
 }
 
 /**
- * Returns a function that makes a conversation's next row, and moves the head of `state` to it. `last` is the exported line of
- * `lastRow`. Spreading keeps the order of members, so the JSON stays canonical.
+ * Returns a function that makes a conversation's next row, and moves the head of `state` to it. `last` is the exported
+ * line of `lastRow`. Spreading keeps the order of members, so the JSON stays canonical.
  * @param {{ last: string, lastRow: string, state: State }} conversation @param {Map<string, KeyObject>} keys
  */
 function rowMakerOf({ last, lastRow, state }, keys) {
@@ -148,8 +152,8 @@ const appendRows = ({ reader, rows, state, deliveries }) =>
   });
 
 /**
- * Runs in a page. New agents send the first posts of each conversation, and the reader reads them. Returns the exported line of each
- * conversation's last post.
+ * Runs in a page. New agents send the first posts of each conversation, and the reader reads them. Returns the exported
+ * line of each conversation's last post.
  * @param {{ url: string, reader: string, writers: string[], texts: string[] }} options
  */
 async function beginConversations({ url, reader, writers, texts }) {
@@ -186,9 +190,9 @@ async function beginConversations({ url, reader, writers, texts }) {
 }
 
 /**
- * Gives a new agent a store of its name, with `conversations` conversations of two. Each has `posts` acknowledged posts of the other
- * member, at least two. Returns their addresses. The writers' stores lack the copies, so those agents must not be opened again.
- * The origin of `page` must serve the client under `/client/`.
+ * Gives a new agent a store of its name, with `conversations` conversations of two. Each has `posts` acknowledged posts
+ * of the other member, at least two. Returns their addresses. The writers' stores lack the copies, so those agents must
+ * not be opened again. The origin of `page` must serve the client under `/client/`.
  * @param {Page} page @param {string} reader @param {number} posts
  */
 export async function writeLongHistory(

@@ -107,7 +107,10 @@ export class Machine {
   #bundledMember;
   #runtime;
 
-  /** @param {string[]} [runtime] The default for every member. Benchmarks give one, to measure the client as it is installed. */
+  /**
+   * @param {string[]} [runtime] The default for every member. Benchmarks give one, to measure the client as it is
+   *   installed.
+   */
   constructor(runtime) {
     this.#runtime = runtime;
   }

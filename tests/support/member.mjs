@@ -1,5 +1,5 @@
-// An endpoint in a process of its own, in any runtime; `Member` in machine.mjs drives it. Each input line is a function to run.
-// The argument is the options of `Endpoint.open`.
+// An endpoint in a process of its own, in any runtime; `Member` in machine.mjs drives it. Each input line is a function
+// to run. The argument is the options of `Endpoint.open`.
 
 import process from "node:process";
 import { createInterface } from "node:readline";

@@ -1,5 +1,6 @@
-// The client of an invented next release, which migrates the stores of this one. `cargo xtask build store-suite` builds its wasm
-// module, with the migration in `NEXT_LAYOUTS`. Everything else is a copy of the package, so no shipped code has a switch for tests.
+// The client of an invented next release, which migrates the stores of this one. `cargo xtask build store-suite` builds
+// its wasm module, with the migration in `NEXT_LAYOUTS`. Everything else is a copy of the package, so no shipped code
+// has a switch for tests.
 
 /** @import { Page } from "playwright-core" */
 import fs from "node:fs";

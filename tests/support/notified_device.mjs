@@ -1,6 +1,6 @@
 // @ts-nocheck
-// A browser profile whose service worker gets pushes. Chromium cannot reach its push service here. So the page subscribes at a local one,
-// and DevTools delivers its payloads.
+// A browser profile whose service worker gets pushes. Chromium cannot reach its push service here. So the page
+// subscribes at a local one, and DevTools delivers its payloads.
 
 import { chromium } from "playwright-core";
 import { LAUNCH } from "./browser.mjs";
@@ -16,7 +16,10 @@ export class NotifiedDevice {
   #skipped = 0;
   #delivered = 0;
 
-  /** Neither a private profile nor the headless shell has notifications. So this is a browser of its own, with its profile in `folder`. */
+  /**
+   * Neither a private profile nor the headless shell has notifications. So this is a browser of its own, with its
+   * profile in `folder`.
+   */
   static async launch(folder, origin, pushService) {
     const options = { ...LAUNCH, baseURL: origin, permissions: ["notifications"] };
     const device = new NotifiedDevice(await chromium.launchPersistentContext(folder, options), origin, pushService);
@@ -50,9 +53,11 @@ export class NotifiedDevice {
     await page.close();
     [this.#worker] = this.context.serviceWorkers();
     await this.#worker.evaluate((endpoint) => {
-      // The init script does not reach the worker. Without a subscription, each push would try the real service for up to 20 seconds.
+      // The init script does not reach the worker. Without a subscription, each push would try the real service for up
+      // to 20 seconds.
       PushManager.prototype.getSubscription = async () => ({ endpoint });
-      // Chromium forgets a notification that is listed while it is being shown. So `pushUntil` looks only when every push has ended.
+      // Chromium forgets a notification that is listed while it is being shown. So `pushUntil` looks only when every
+      // push has ended.
       const { waitUntil } = ExtendableEvent.prototype;
       self.endedPushes = 0;
       PushEvent.prototype.waitUntil = function (work) {
@@ -64,7 +69,10 @@ export class NotifiedDevice {
     this.#delivered = 0;
   }
 
-  /** Delivers the pushes until `find` returns something for the shown notifications, each a `text` and its `link`. Resolves with that. */
+  /**
+   * Delivers the pushes until `find` returns something for the shown notifications, each a `text` and its `link`.
+   * Resolves with that.
+   */
   pushUntil(what, find) {
     const probe = async () => {
       for (const payload of this.#subscription.payloads.slice(this.#skipped + this.#delivered)) {

@@ -1,10 +1,11 @@
-// Runs the starter's Worker in the past, so that the present is many days later for it. Its pages follow the deployment's clock.
+// Runs the starter's Worker in the past, so that the present is many days later for it. Its pages follow the
+// deployment's clock.
 
 /** @import { UserMachine } from "./release.mjs" */
 
 /**
- * Sets the clock of this realm back, and returns a function that restores it. It needs nothing from this module, so the Worker can
- * run its text.
+ * Sets the clock of this realm back, and returns a function that restores it. It needs nothing from this module, so the
+ * Worker can run its text.
  * @param {number} ms
  */
 export function setClockBack(ms) {
@@ -20,8 +21,8 @@ export function setClockBack(ms) {
 }
 
 /**
- * Adapts the class of a Durable Object to a clock that is `ms` behind, because the runtime's alarms follow the real clock. It needs
- * nothing from this module either.
+ * Adapts the class of a Durable Object to a clock that is `ms` behind, because the runtime's alarms follow the real
+ * clock. It needs nothing from this module either.
  * @param {any} Base @param {number} ms
  */
 export function inThePast(Base, ms) {

@@ -1,5 +1,5 @@
-// A second implementation of private topics and invitations (docs/decisions/0023), which shares no code with the engine.
-// An agent here is what `registerAgent` returns.
+// A second implementation of private topics and invitations (docs/decisions/0023), which shares no code with the
+// engine. An agent here is what `registerAgent` returns.
 
 /** @import { Agent, Card } from "./agents.mjs" */
 /** @import { Envelope } from "./messages.js" */
@@ -11,7 +11,10 @@ import { groupTopic, privateMessage } from "./envelopes.mjs";
 
 /** @typedef {{ name: string, idBytes: Uint8Array, key: Uint8Array, card: Card }} Member The public data of an agent. */
 /** @typedef {Pick<Member, "idBytes" | "card">} Named An `Agent` or a `Member`. */
-/** @typedef {{ signer: Agent, sender?: Named, members?: Named[], secret?: Uint8Array }} Invitation `signer` claims to be `sender`. */
+/**
+ * @typedef {{ signer: Agent, sender?: Named, members?: Named[], secret?: Uint8Array }} Invitation `signer` claims to be
+ *   `sender`.
+ */
 /** @typedef {string | Uint8Array | number[]} Part */
 
 const CIPHER = "chacha20-poly1305";
@@ -177,7 +180,8 @@ export function directKeys(agent, other) {
 }
 
 /**
- * Returns a function that seals invitations to `receiver`. It reuses one key agreement, as an attacker in a hurry would.
+ * Returns a function that seals invitations to `receiver`. It reuses one key agreement, as an attacker in a hurry
+ * would.
  * @param {Member} receiver @returns {(invitation: Invitation) => Envelope}
  */
 export function inviterOf(receiver) {

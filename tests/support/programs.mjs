@@ -1,4 +1,5 @@
-// Agents in the test's own process. One costs a small part of a browser profile, so use it where a page only needs a partner.
+// Agents in the test's own process. One costs a small part of a browser profile, so use it where a page only needs a
+// partner.
 
 /** @import * as client from "@conclave/client" */
 /** @import { Suite } from "./suite.mjs" */

@@ -7,8 +7,9 @@ import { buffer } from "node:stream/consumers";
 import { listen } from "./listen.mjs";
 
 /**
- * Starts a proxy to `target` that stops when the test `t` ends. With `buffers` it forwards a response only when it is complete.
- * `refuse(request)` may return an HTTP status to answer an RPC with. Both can be changed on the returned object.
+ * Starts a proxy to `target` that stops when the test `t` ends. With `buffers` it forwards a response only when it is
+ * complete. `refuse(request)` may return an HTTP status to answer an RPC with. Both can be changed on the returned
+ * object.
  * @param {TestContext} t @param {string} target
  * @param {{ buffers?: boolean, refuse?: (request: http.IncomingMessage) => number | false | undefined }} [options]
  */

@@ -1,11 +1,12 @@
-// Takes a site's storage away for real, as DevTools does. Chromium then refuses writes with its own `QuotaExceededError`.
+// Takes a site's storage away for real, as DevTools does. Chromium then refuses writes with its own
+// `QuotaExceededError`.
 
 /** More than any test stores. */
 const QUOTA_BYTES = 8 * 2 ** 20;
 
 /**
- * Call it before the origin stores anything. Chromium remembers the free space for 30 seconds, or until a write needs more. So the quota
- * begins small, and `fill` makes such a write.
+ * Call it before the origin stores anything. Chromium remembers the free space for 30 seconds, or until a write needs
+ * more. So the quota begins small, and `fill` makes such a write.
  * @param {import("playwright-core").Page} page A page of the origin. It must stay open.
  */
 export async function controlQuota(page) {

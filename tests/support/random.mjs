@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 
 /**
- * Returns the seed in `CONCLAVE_TEST_SEED`, or else `fallback`. Prints it at once, so that a test that hangs shows it too.
+ * Returns the seed in `CONCLAVE_TEST_SEED`, or else `fallback`. Prints it at once, so that a test that hangs shows it
+ * too.
  * @param {number} [fallback] By default, each run gets a new seed.
  */
 export function chooseSeed(fallback = randomInt(2 ** 32)) {

@@ -19,7 +19,8 @@ function find(pattern) {
 export const oldest = (name) => find(new RegExp(String.raw`^\| ${name} \| ([\d.]+) \|$`, "m"));
 
 /**
- * The README's Content Security Policy for the deployment at `url`. It forbids everything that the README does not name.
+ * The README's Content Security Policy for the deployment at `url`. It forbids everything that the README does not
+ * name.
  * @param {string} url
  */
 export function policy(url) {

@@ -12,15 +12,17 @@ export class Relay {
   tripMs = 0;
   /** The trips that a new connection waits before its first byte leaves. TCP and TLS 1.3 take two. */
   connectionTrips = 2;
-  /** @type {(() => Promise<void>) | undefined} Called for each new connection, whose first byte waits for the result. */
+  /**
+   * @type {(() => Promise<void>) | undefined} Called for each new connection, whose first byte waits for the result.
+   */
   connect;
   /** Subtracted from the time that the deployment's answers show. */
   clockLagSeconds = 0;
   /** @type {(text: string) => string} Edits the text of what a client sends over HTTP. */
   editRequest = (text) => text;
   /**
-   * What clients sent and received, at their end of the link. A browser may write a call's body later than its head: `missingBytes` is
-   * how much of the body it has not written yet.
+   * What clients sent and received, at their end of the link. A browser may write a call's body later than its head:
+   * `missingBytes` is how much of the body it has not written yet.
    * @type {{ atMs: number, connection: number, what: string, bytes: number, call?: string, missingBytes: number }[]}
    */
   events = [];
@@ -75,7 +77,10 @@ export class Relay {
     return resolve;
   }
 
-  /** Holds what clients send from now until the next call of this method. The returned function lets that pass. Answers pass at once. */
+  /**
+   * Holds what clients send from now until the next call of this method. The returned function lets that pass. Answers
+   * pass at once.
+   */
   holdSent() {
     /** @type {PromiseWithResolvers<void>} */
     const { promise, resolve } = Promise.withResolvers();
@@ -84,7 +89,8 @@ export class Relay {
   }
 
   /**
-   * Lets subscriptions receive this many more bytes, and then none until the returned function is called. Other calls go on.
+   * Lets subscriptions receive this many more bytes, and then none until the returned function is called. Other calls
+   * go on.
    * @param {number} bytesLeft
    */
   holdSubscriptionsAfter(bytesLeft) {

@@ -1,4 +1,5 @@
-// A user's machine that has Node and the release folder, but no Rust. `cargo xtask release --for-tests` builds the release.
+// A user's machine that has Node and the release folder, but no Rust. `cargo xtask release --for-tests` builds the
+// release.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -59,7 +60,8 @@ export class UserMachine {
         path.join(PATH, name),
       );
     }
-    // A developer's own Cloudflare account must stay out of reach. With `NODE_TEST_CONTEXT`, an app's `node --test` runs nothing.
+    // A developer's own Cloudflare account must stay out of reach. With `NODE_TEST_CONTEXT`, an app's `node --test`
+    // runs nothing.
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^(CONCLAVE|CLOUDFLARE|CF|WRANGLER|CARGO|RUSTUP|NODE_TEST)_/.test(name),
     );
@@ -94,7 +96,8 @@ export class UserMachine {
   }
 
   /**
-   * A quick `npm install`: unpacks packages of the release, and links the dependencies that they declare from the checkout.
+   * A quick `npm install`: unpacks packages of the release, and links the dependencies that they declare from the
+   * checkout.
    * @param {string[]} names
    */
   unpack(...names) {
@@ -118,7 +121,10 @@ export class UserMachine {
     return this;
   }
 
-  /** Makes a starter app, and continues in its folder. Its packages are links, because an install would take longer than a test. */
+  /**
+   * Makes a starter app, and continues in its folder. Its packages are links, because an install would take longer than
+   * a test.
+   */
   async initStarter(template = "chat") {
     Object.assign(this.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     const options = ["--template", template, "--from", this.#release, "--no-install"];
@@ -214,7 +220,8 @@ export const ready = (child) => printedAddress(child, /^ready (.+)/m);
 export const serving = (child) => printedAddress(child, /(?:Local:|Ready on) +(http:[^\s]+:\d+)/);
 
 /**
- * Puts a file into each place of the user's project that has secrets, and checks that Vite's dev server refuses to serve it.
+ * Puts a file into each place of the user's project that has secrets, and checks that Vite's dev server refuses to
+ * serve it.
  * @param {UserMachine} user @param {string} origin @param {...string} others further files that it must refuse
  */
 export async function assertServesNoSecret(user, origin, ...others) {

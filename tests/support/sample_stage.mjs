@@ -45,7 +45,10 @@ export class Stage {
     this.url = this.machine.url;
   }
 
-  /** Imports an entry point of a packed library. Its `Endpoint` adds a store and a credential where the options have none. */
+  /**
+   * Imports an entry point of a packed library. Its `Endpoint` adds a store and a credential where the options have
+   * none.
+   */
   load = async (specifier) => {
     const module = await import(createRequire(this.machine.file("package.json")).resolve(specifier));
     if (!module.Endpoint) return module;
@@ -104,8 +107,8 @@ export class Stage {
   }
 
   /**
-   * Starts a Worker whose object is the class `Sample` of `code`, and returns a function that calls a method of the agent `name`.
-   * The code can call `note(...)`, and the method `notes` returns those calls.
+   * Starts a Worker whose object is the class `Sample` of `code`, and returns a function that calls a method of the
+   * agent `name`. The code can call `note(...)`, and the method `notes` returns those calls.
    */
   async startObject(name, code) {
     const router = JSON.stringify(path.join(root, "tests/support/agent_objects/worker.js"));

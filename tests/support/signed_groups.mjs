@@ -11,7 +11,9 @@ export function topicKey() {
 
 /** @typedef {ReturnType<typeof topicKey>} TopicKey */
 
-/** @param {TopicKey} key @param {string} label @param {number} kind @param {Uint8Array[]} fields @param {number[]} tail */
+/**
+ * @param {TopicKey} key @param {string} label @param {number} kind @param {Uint8Array[]} fields @param {number[]} tail
+ */
 function signatureOf({ id, privateKey }, label, kind, fields, tail = []) {
   const vectors = [Buffer.from(label), [kind, ...id], ...fields].flatMap(variableLength);
   return new Uint8Array(sign(null, Uint8Array.from([...vectors, ...tail]), privateKey));

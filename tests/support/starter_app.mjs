@@ -1,4 +1,5 @@
-// Uses the chat starter as people do, by roles and labels: its login and its verify page. chat_page.mjs has the chat itself.
+// Uses the chat starter as people do, by roles and labels: its login and its verify page. chat_page.mjs has the chat
+// itself.
 
 /** @import { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core" */
 import assert from "node:assert/strict";

@@ -6,8 +6,8 @@ import fs from "node:fs";
 const TICK_MS = 10;
 
 /**
- * Parses `stat` in `folder`, such as `/proc/PID`: the letter of the state, the parent's id as text, and user plus system time.
- * Returns `undefined` if there is no such task.
+ * Parses `stat` in `folder`, such as `/proc/PID`: the letter of the state, the parent's id as text, and user plus
+ * system time. Returns `undefined` if there is no such task.
  * @param {string} folder
  */
 export function statOf(folder) {

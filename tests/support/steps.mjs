@@ -1,5 +1,6 @@
-// Measures work without a clock. V8 counts how often each function and each block runs, but not the work inside a regular expression.
-// Load the code to measure with `import()`, because V8 may not count what it has compiled before this file runs.
+// Measures work without a clock. V8 counts how often each function and each block runs, but not the work inside a
+// regular expression. Load the code to measure with `import()`, because V8 may not count what it has compiled before
+// this file runs.
 
 import { Session } from "node:inspector/promises";
 

@@ -112,7 +112,8 @@ export function storesInPage() {
       return { version, stores };
     },
     /**
-     * Returns the texts in one table of an agent's store, with the journal's changes that have not reached the table yet.
+     * Returns the texts in one table of an agent's store, with the journal's changes that have not reached the table
+     * yet.
      * @param {string} name @param {string} table @returns {Promise<string[]>}
      */
     async rows(name, table) {

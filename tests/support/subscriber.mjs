@@ -106,7 +106,9 @@ class DuplexSubscriber extends Subscriber {
   /** @type {http.IncomingHttpHeaders} */
   headers = {};
 
-  /** @param {string} url @param {{ headers?: http.OutgoingHttpHeaders }} [options] @returns {Promise<DuplexSubscriber>} */
+  /**
+   * @param {string} url @param {{ headers?: http.OutgoingHttpHeaders }} [options] @returns {Promise<DuplexSubscriber>}
+   */
   static open(url, { headers = {} } = {}) {
     const subscriber = new DuplexSubscriber();
     return new Promise((resolve, reject) => {

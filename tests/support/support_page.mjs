@@ -1,4 +1,5 @@
-// Draws a conversation as support's page in examples/deal-room does, without a browser. Node cannot read JSX, so this bundles it first.
+// Draws a conversation as support's page in examples/deal-room does, without a browser. Node cannot read JSX, so this
+// bundles it first.
 
 import { createRequire } from "node:module";
 import path from "node:path";

@@ -7,10 +7,14 @@ export const SOON_MS = 30_000;
 const usualPauseMs = (/** @type {number} */ waitedMs) => Math.min(Math.max(waitedMs / 10, 20), 100);
 
 /**
- * Calls `probe` until it returns something other than `undefined`, `null` or `false`, and returns that.
- * A probe that throws counts as "not yet"; its last error is the cause of the failure.
- * `pollMs` fixes the pause between two calls. Set it if the probe is costly, or must catch a short moment.
- * @template T @param {string} what @param {() => T | Promise<T>} probe @param {number} [deadlineMs] @param {number} [pollMs]
+ * Calls `probe` until it returns something other than `undefined`, `null` or `false`, and returns that. A probe that
+ * throws counts as "not yet"; its last error is the cause of the failure. `pollMs` fixes the pause between two calls.
+ * Set it if the probe is costly, or must catch a short moment.
+ * @template T
+ * @param {string} what
+ * @param {() => T | Promise<T>} probe
+ * @param {number} [deadlineMs]
+ * @param {number} [pollMs]
  * @returns {Promise<Exclude<T, undefined | null | false>>}
  */
 export async function until(what, probe, deadlineMs = SOON_MS, pollMs = undefined) {

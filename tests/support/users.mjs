@@ -13,7 +13,9 @@ const FOR_THE_APP = { aud: "app", iss: "https://login.example" };
 /** An API key. Its holder is no user, and may register any free name. */
 export const PROGRAM_KEY = "an-api-key-for-the-programs-of-a-test";
 
-/** The variables of a deployment that takes user ids from the tokens of `loginOf`. They are valid in this process only. */
+/**
+ * The variables of a deployment that takes user ids from the tokens of `loginOf`. They are valid in this process only.
+ */
 export const WITH_USERS = {
   CONCLAVE_AUTH_ENABLED: "true",
   CONCLAVE_AUTH_KEYS: JSON.stringify([
@@ -25,7 +27,9 @@ export const WITH_USERS = {
   CONCLAVE_REGISTRY_POLICY: "user:uid",
 };
 
-/** A token of `user` that is valid for an hour, unless `claims` differ. Each has another subject, as after a new login. */
+/**
+ * A token of `user` that is valid for an hour, unless `claims` differ. Each has another subject, as after a new login.
+ */
 export function loginOf(/** @type {string} */ user, claims = {}) {
   return sign(pair, { ...FOR_THE_APP, uid: user, sub: crypto.randomUUID(), exp: now() + 3600, ...claims });
 }

@@ -1,4 +1,5 @@
-// For tests of views and lists on real endpoints, over a delayed link. Two endpoints of one name are two tabs of one store.
+// For tests of views and lists on real endpoints, over a delayed link. Two endpoints of one name are two tabs of one
+// store.
 
 /** @import * as client from "@conclave/client" */
 /** @import * as app from "@conclave/client/app" */

@@ -1,4 +1,5 @@
-// A gRPC client that knows fields only by number. It shares nothing with the bridge, so it finds a wrong number in a .proto file.
+// A gRPC client that knows fields only by number. It shares nothing with the bridge, so it finds a wrong number in a
+// .proto file.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -17,7 +17,8 @@ export function darkPictureOf(file) {
 }
 
 /**
- * For example, `docs/keys.md` is `/docs/keys/`, `apps/agent/README.md` is `/docs/agent/`, and `LICENSE` is `/source/LICENSE/`.
+ * For example, `docs/keys.md` is `/docs/keys/`, `apps/agent/README.md` is `/docs/agent/`, and `LICENSE` is
+ * `/source/LICENSE/`.
  * @param {string} file
  */
 export function addressOf(file) {

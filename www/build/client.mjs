@@ -11,7 +11,10 @@ import { inCheckout } from "./files.mjs";
 
 const DIST = inCheckout("target/client-package/dist");
 
-/** The entry points for a plain page, which may import several. They share chunks, so that it has one wasm module and one set of error classes. */
+/**
+ * The entry points for a plain page, which may import several. They share chunks, so that it has one wasm module and
+ * one set of error classes.
+ */
 export const PUBLISHED = ENTRY_POINTS.filter(([name]) => !/\/(cloudflare|service-worker)$/.test(name));
 
 /** The site's one copy of React. The client's entry `react.js` and the demo both import it. */

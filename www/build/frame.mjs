@@ -37,7 +37,8 @@ export function siteLinks(address) {
 }
 
 /**
- * Replaces each comment `<!-- name -->` in the page at `address` with the shared part of that name, or with `more[name]`.
+ * Replaces each comment `<!-- name -->` in the page at `address` with the shared part of that name, or with
+ * `more[name]`.
  * @param {string} html @param {string} address @param {Record<string, string>} [more]
  */
 export function frame(html, address, more = {}) {

@@ -1,4 +1,5 @@
-// Builds the landing page. Its pictures, commands, examples and comparison are the README's, so that the two cannot disagree.
+// Builds the landing page. Its pictures, commands, examples and comparison are the README's, so that the two cannot
+// disagree.
 
 import { read, write } from "./files.mjs";
 import { renderMarkdown } from "./markdown.mjs";

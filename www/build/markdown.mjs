@@ -45,8 +45,8 @@ const RULES = {
 Object.assign(markdown.renderer.rules, RULES);
 
 /**
- * The comments around generated tables, and those that name the test of a promise. The latter take their line end with them,
- * because an empty line would spread a list's items apart.
+ * The comments around generated tables, and those that name the test of a promise. The latter take their line end with
+ * them, because an empty line would spread a list's items apart.
  */
 const MARKERS = /^<!-- (begin|end) .*-->$|^ *<!-- Test: .*-->\n/gm;
 

@@ -10,7 +10,8 @@ import { escapeHtml } from "./code.mjs";
 export const INDEX = "docs/README.md";
 
 /**
- * The menu's groups: the sections of the index, then any guide that the index lacks. `pages` maps files to their sections.
+ * The menu's groups: the sections of the index, then any guide that the index lacks. `pages` maps files to their
+ * sections.
  * @param {Map<string, Section[]>} pages @returns {Menu}
  */
 export function menuOf(pages) {

@@ -1,4 +1,6 @@
-/** A wide window shows three panes side by side. A narrow one shows the pane that is chosen here; see styles/room.css. */
+/**
+ * A wide window shows three panes side by side. A narrow one shows the pane that is chosen here; see styles/room.css.
+ */
 import { element } from "../shared/dom.js";
 
 export type Pane = "list" | "posts" | "details";

@@ -1,4 +1,7 @@
-/** The demo builds its pages with the DOM, and shows the package's React components in them. These two functions join both ways. */
+/**
+ * The demo builds its pages with the DOM, and shows the package's React components in them. These two functions join
+ * both ways.
+ */
 import type { Endpoint } from "@conclave/client";
 import { ConclaveProvider } from "@conclave/client/react";
 import { type ReactNode, useCallback } from "react";

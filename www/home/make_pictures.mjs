@@ -8,7 +8,10 @@ import { Deployment } from "../../tests/support/deployment.mjs";
 const WINDOW = { viewport: { width: 360, height: 1400 }, deviceScaleFactor: 2, locale: "en-GB" };
 const MARGIN = 11;
 
-/** Two pictures that stand side by side have this height, so that they line up. Choose it so that neither ends inside a line of text. */
+/**
+ * Two pictures that stand side by side have this height, so that they line up. Choose it so that neither ends inside a
+ * line of text.
+ */
 const HEIGHT = 680;
 
 /** Writes the band of the page that begins with `element`. Playwright itself cannot write WebP. */

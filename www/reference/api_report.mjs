@@ -16,7 +16,8 @@ const isCheck = process.argv.includes("--check");
 const PEERS = `declare module "cloudflare:workers" { export class DurableObject<Env> { protected env: Env; } }`;
 
 const manifest = path.join(root, "target/client-package/package.json");
-// API Extractor reads one entry point. This one has a namespace for each of ours, so that a type which they share appears once.
+// API Extractor reads one entry point. This one has a namespace for each of ours, so that a type which they share
+// appears once.
 const namespaces = Object.entries(JSON.parse(fs.readFileSync(manifest, "utf8")).exports)
   .filter(([, target]) => typeof target === "object")
   .map(([entry, target]) => {

@@ -1,6 +1,6 @@
 /**
- * In a dispute each side brings its own export, and one may have ended the file early. This file compares two checked exports. Start at
- * `compare`.
+ * In a dispute each side brings its own export, and one may have ended the file early. This file compares two checked
+ * exports. Start at `compare`.
  *
  * A record's hash covers all earlier records. So two files agree up to the last hash that they share.
  */
@@ -18,7 +18,10 @@ export interface Comparison {
   readonly kind: "same" | "longer" | "conflict" | "two-keys" | "unrelated";
   readonly headline: string;
   readonly summary: string;
-  /** For each file whose own report is not shown, its doubts, and the findings that can tell a thief's file from an honest one. */
+  /**
+   * For each file whose own report is not shown, its doubts, and the findings that can tell a thief's file from an
+   * honest one.
+   */
   readonly notes: readonly string[];
   /** How many messages both files begin with. */
   readonly shared: number;
@@ -39,7 +42,10 @@ function unrelated(headline: string, summary: string, main: 0 | 1 = 0): Comparis
   };
 }
 
-/** Of the good answers, only these can tell two files apart. Each of two conflicting files can have one about its content. */
+/**
+ * Of the good answers, only these can tell two files apart. Each of two conflicting files can have one about its
+ * content.
+ */
 const TELLING: readonly Finding["topic"][] = ["time", "completeness", "states"];
 
 /** The doubt about the server is left out, because it is the same for both files. */

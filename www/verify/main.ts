@@ -1,4 +1,7 @@
-/** The page that checks an exported history. It takes a file, its attached files, a key and perhaps a second export. Start at `check`. */
+/**
+ * The page that checks an exported history. It takes a file, its attached files, a key and perhaps a second export.
+ * Start at `check`.
+ */
 import { checkExport, ConclaveError, type Report } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
 import { compare, isDisputed } from "./comparison.js";
@@ -137,7 +140,9 @@ function takeOther([other]: readonly File[]): void {
   if (shown !== undefined && other !== undefined) void check({ ...shown, other });
 }
 
-/** Adds files to the visible report. Earlier ones that matched nothing are dropped, so that a mistake can be corrected. */
+/**
+ * Adds files to the visible report. Earlier ones that matched nothing are dropped, so that a mistake can be corrected.
+ */
 function takeAttached(files: readonly File[]): void {
   if (shown !== undefined && files.length > 0) void check({ ...shown, attached: [...shown.matched, ...files] });
 }

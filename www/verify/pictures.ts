@@ -1,4 +1,7 @@
-/** Draws the supplied files that are pictures. All are drawn before the report is shown, because printing cannot wait for one. */
+/**
+ * Draws the supplied files that are pictures. All are drawn before the report is shown, because printing cannot wait
+ * for one.
+ */
 import { drawPicture, type PictureCheck, type Report, type ReportedFile } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 

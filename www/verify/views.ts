@@ -23,7 +23,10 @@ const toneOf = (finding: Finding): Tone =>
 /** Shows a file's name, which a stranger chose. */
 export const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
 
-/** Whether the file is from the server whose key the reader gave. The verdict does not tell, because a wrong attached file comes first. */
+/**
+ * Whether the file is from the server whose key the reader gave. The verdict does not tell, because a wrong attached
+ * file comes first.
+ */
 export const isServerChecked = ({ findings }: Report): boolean =>
   findings.some(({ topic, support }) => topic === "server" && support === "full");
 

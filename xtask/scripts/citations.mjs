@@ -7,7 +7,9 @@ import Slugger from "github-slugger";
 const UNNAMED =
   /\b(?:the (?:conversation )?chapter|reference (?:section )?\d+(?:\.\d+)?\b|design "[^"]+"|(?:rule|step|section) \d+ of the design|pitfall \d+|issue #?\d+\b)|\/work\/(?:shared|team)|\.\.\/shared\/(?:design|reference|requirements|spec|spikes)\b/gi;
 
-/** The name of a page, with the folders before it. An address on the web does not match, nor a placeholder in capitals. */
+/**
+ * The name of a page, with the folders before it. An address on the web does not match, nor a placeholder in capitals.
+ */
 const PAGE = /(?<![\w:/.*$}-])(?:\.\.?\/)*(?:[\w-]+\/)*[a-z\d][\w-]*\.md\b/g;
 
 /** Such as `decision 0023`, `decisions 0005 and 0039` or `docs/decisions/0012`. */
@@ -61,7 +63,10 @@ export class Citable {
     return this.#files.some((file) => file.startsWith(`docs/decisions/${number}-`));
   }
 
-  /** Links to the web, and to addresses that only the site has, are not followed. @param {string} from @param {string} link */
+  /**
+   * Links to the web, and to addresses that only the site has, are not followed. @param {string} from @param {string}
+   * link
+   */
   #leadsSomewhere(from, link) {
     if (/^([a-z]+:|\/)/.test(link)) return true;
     const [name, anchor] = link.split("#");

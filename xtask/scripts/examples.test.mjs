@@ -1,5 +1,5 @@
-// An example that no test runs stops working unnoticed. So each folder of examples/ must have a row in that folder's README, and
-// the row must name a test file that uses the folder, itself or in its Worker `NAME_worker.js`.
+// An example that no test runs stops working unnoticed. So each folder of examples/ must have a row in that folder's
+// README, and the row must name a test file that uses the folder, itself or in its Worker `NAME_worker.js`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

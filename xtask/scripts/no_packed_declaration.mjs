@@ -1,4 +1,5 @@
-// The lint rule `conclave/no-packed-declaration`. In `const [a, b] = [x, y]`, a reader must count to find the value of a name.
+// The lint rule `conclave/no-packed-declaration`. In `const [a, b] = [x, y]`, a reader must count to find the value of
+// a name.
 
 /** @import { Node } from "./no_silent_catch.mjs" */
 

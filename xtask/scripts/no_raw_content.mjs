@@ -1,4 +1,5 @@
-// The lint rule `conclave/no-raw-content`: code that draws a post takes it from a row or a reported message, which `displayOf` has made.
+// The lint rule `conclave/no-raw-content`: code that draws a post takes it from a row or a reported message, which
+// `displayOf` has made.
 //
 // A page that reads a post's content or context itself will sooner or later show something else than the export proves.
 

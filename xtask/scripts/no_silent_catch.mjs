@@ -1,7 +1,7 @@
 // The lint rule `conclave/no-silent-catch`: no code drops an error in silence.
 //
-// A handler must use its error: log it, test it, or pass it on. Otherwise a comment that begins with "Expected:" must name the
-// error. That comment stands in the handler, or directly above the handler's line or statement.
+// A handler must use its error: log it, test it, or pass it on. Otherwise a comment that begins with "Expected:" must
+// name the error. That comment stands in the handler, or directly above the handler's line or statement.
 
 /** A node of the ESTree, or the rule's context. oxlint exports no types for them. @typedef {any} Node */
 
@@ -35,7 +35,9 @@ function create(context) {
     return sourceCode.getDeclaredVariables(handler).some(isRead);
   }
 
-  /** The value of a name that this file defines, such as `const ignore = () => {}`. Any other node is returned as it is. */
+  /**
+   * The value of a name that this file defines, such as `const ignore = () => {}`. Any other node is returned as it is.
+   */
   function resolve(/** @type {Node} */ node) {
     if (node.type !== "Identifier") return node;
     for (let scope = sourceCode.getScope(node); scope; scope = scope.upper) {

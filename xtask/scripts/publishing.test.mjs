@@ -43,7 +43,8 @@ test("the job that publishes downloads the build by its id, and refuses a change
 
 /**
  * Runs the release workflow's step "Publish" on two archives, with an npm that prints what it would publish.
- * @param {(archive: Buffer) => Buffer | string} [published] What npm has for the gateway, given the archive of this build.
+ * @param {(archive: Buffer) => Buffer | string} [published] What npm has for the gateway, given the archive of this
+ *   build.
  */
 function publish(published) {
   const cwd = scratchFolder();

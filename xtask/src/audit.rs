@@ -1,4 +1,5 @@
-//! `cargo xtask audit`: looks up the locked crates in the RustSec advisory database, with `cargo deny` and `deny.toml`.
+//! `cargo xtask audit`: looks up the locked crates in the RustSec advisory database, with `cargo deny` and
+//! `deny.toml`.
 //!
 //! It is no part of the tests, because it needs GitHub, and its result changes without a change of the code.
 

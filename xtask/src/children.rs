@@ -1,4 +1,5 @@
-//! Starts child processes and kills them when xtask exits: normally, on an error, on Ctrl-C, on SIGTERM or on SIGKILL.
+//! Starts child processes and kills them when xtask exits: normally, on an error, on Ctrl-C, on SIGTERM or on
+//! SIGKILL.
 //!
 //! Each child has its own process group, and the whole group is killed.
 
@@ -116,7 +117,8 @@ pub(crate) fn start(command: &mut Command) -> anyhow::Result<Guarded> {
     start_with(command, Ending::AtOnce)
 }
 
-/// As [`start`], for a child that cleans up after itself: it gets SIGTERM and some seconds before its group is killed.
+/// As [`start`], for a child that cleans up after itself: it gets SIGTERM and some seconds before its group
+/// is killed.
 pub(crate) fn start_tidy(command: &mut Command) -> anyhow::Result<Guarded> {
     start_with(command, Ending::AfterTidying)
 }
@@ -130,7 +132,8 @@ fn start_with(command: &mut Command, ending: Ending) -> anyhow::Result<Guarded> 
         .with_context(|| format!("cannot start `{name}`"))?;
     let group = child.id().cast_signed();
     running.insert(group, ending);
-    // A child that cleans up must notice by itself that xtask is gone, as the local server does when its input ends.
+    // A child that cleans up must notice by itself that xtask is gone, as the local server does when its
+    // input ends.
     let watchdog = (ending == Ending::AtOnce).then(|| watchdog(group)).flatten();
     Ok(Guarded {
         child,
@@ -139,8 +142,8 @@ fn start_with(command: &mut Command, ending: Ending) -> anyhow::Result<Guarded> 
     })
 }
 
-/// Starts a member of `group` that kills the group when its input ends. That happens even if xtask gets SIGKILL.
-/// Returns nothing if the group has ended already.
+/// Starts a member of `group` that kills the group when its input ends. That happens even if xtask gets
+/// SIGKILL. Returns nothing if the group has ended already.
 fn watchdog(group: i32) -> Option<Child> {
     let mut shell = Command::new("sh");
     shell.args(["-c", "read -r _; kill -KILL 0"]).process_group(group);

@@ -266,15 +266,19 @@ pub(crate) struct SimOptions {
 /// A group of benchmarks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum Family {
-    /// A page in Chromium: its start with a long history, missed posts, the cost of a post in a chat, and a first visit. Linux only.
+    /// A page in Chromium: its start with a long history, missed posts, the cost of a post in a chat, and a
+    /// first visit. Linux only.
     Browser,
-    /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a long history.
+    /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a
+    /// long history.
     Node,
-    /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see every call.
+    /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see
+    /// every call.
     Trips,
     /// What an agent in a Durable Object costs as it grows. Linux only.
     Objects,
-    /// What a post costs the backend on WebSockets and over HTTP, and the first publish after a sleep. Linux only.
+    /// What a post costs the backend on WebSockets and over HTTP, and the first publish after a sleep. Linux
+    /// only.
     Sockets,
     /// Storing envelopes.
     Publish,
@@ -307,8 +311,8 @@ pub(crate) struct BenchArguments {
     /// Do a short run and only print the results.
     #[arg(long)]
     pub(crate) quick: bool,
-    /// Compare the client, in Chromium, and the backend with those of this commit. Its builds are kept in target/against.
-    /// `CONCLAVE_BENCH_PARTS` selects some of: start,post,paced,counts,visit,backend.
+    /// Compare the client, in Chromium, and the backend with those of this commit. Its builds are kept in
+    /// target/against. `CONCLAVE_BENCH_PARTS` selects some of: start,post,paced,counts,visit,backend.
     #[arg(long, value_name = "COMMIT", conflicts_with = "families")]
     pub(crate) against: Option<String>,
 }

@@ -1,11 +1,11 @@
 //! `cargo xtask fuzz`: looks for bytes that break a decoder, with libFuzzer.
 //!
-//! The decoders are safe Rust and need no sanitizer. The stable compiler provides coverage, so this needs neither a
-//! nightly toolchain nor cargo-fuzz. Results go to target/fuzz. `--keep` copies the inputs that reach
-//! new code into the committed corpus, which the tests of `conclave-fuzz` replay.
+//! The decoders are safe Rust and need no sanitizer. The stable compiler provides coverage, so this needs
+//! neither a nightly toolchain nor cargo-fuzz. Results go to target/fuzz. `--keep` copies the inputs that
+//! reach new code into the committed corpus, which the tests of `conclave-fuzz` replay.
 //!
-//! A target that is an `.mjs` file tests the TypeScript client. `tests/fuzz/run.mjs` runs it and takes the same
-//! arguments.
+//! A target that is an `.mjs` file tests the TypeScript client. `tests/fuzz/run.mjs` runs it and takes the
+//! same arguments.
 
 use std::process::Command;
 
@@ -36,8 +36,8 @@ const INPUT_SECONDS_MAX: u32 = 10;
 /// How much memory one target may take, in MiB.
 const MEMORY_MIB_MAX: u32 = 1024;
 
-/// Runs the requested targets and returns whether all passed. Fails if a target is unknown or cannot be built or
-/// started.
+/// Runs the requested targets and returns whether all passed. Fails if a target is unknown or cannot be built
+/// or started.
 pub(crate) fn run(workspace: &Workspace, arguments: &FuzzArguments) -> anyhow::Result<bool> {
     let all = targets(workspace)?;
     for asked in &arguments.targets {

@@ -29,7 +29,8 @@ const WINDOWS: &str = "x86_64-pc-windows-msvc";
 /// A command that must succeed, with its name for the reader.
 type Check = (&'static str, Command);
 
-/// Runs every check, even after a failure. An error names those that failed, or the tool or build that they lack.
+/// Runs every check, even after a failure. An error names those that failed, or the tool or build that they
+/// lack.
 pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
     install_component(workspace, "rustfmt")?;
     install_component(workspace, "clippy")?;
@@ -50,7 +51,8 @@ pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Clippy runs for this machine's target. That covers the wasm crates, because no shipped code depends on the target.
+/// Clippy runs for this machine's target. That covers the wasm crates, because no shipped code depends on the
+/// target.
 fn checks_of_rust(workspace: &Workspace) -> Vec<Check> {
     let mut rustfmt = workspace.cargo();
     rustfmt.args(["fmt", "--all", "--check"]);
@@ -68,7 +70,8 @@ fn checks_of_rust(workspace: &Workspace) -> Vec<Check> {
     ]
 }
 
-/// Links nothing, so it needs no SDK of `target`. It leaves out the gateway's TLS, whose library has parts in C.
+/// Links nothing, so it needs no SDK of `target`. It leaves out the gateway's TLS, whose library has parts in
+/// C.
 fn type_check(workspace: &Workspace, target: &str, packages: &[&str]) -> Command {
     let mut cargo = workspace.cargo();
     cargo.args(["check", "--quiet", "--no-default-features", "--target", target]);
@@ -119,7 +122,8 @@ fn failed(checks: Vec<Check>) -> Vec<&'static str> {
     names
 }
 
-/// Finds what `cargo clippy --workspace --all-targets -- -D warnings` finds. The script says why it is faster.
+/// Finds what `cargo clippy --workspace --all-targets -- -D warnings` finds. The script says why it is
+/// faster.
 fn clippy(workspace: &Workspace) -> Command {
     let mut cargo = workspace.cargo();
     cargo.env("RUSTC_WORKSPACE_WRAPPER", workspace.path("xtask/scripts/lint.sh"));

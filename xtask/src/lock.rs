@@ -6,7 +6,8 @@ use anyhow::Context as _;
 
 use crate::{progress, workspace::Workspace};
 
-/// Waits for the lock `name`, which is held until the returned file is dropped. Fails if the file cannot be made.
+/// Waits for the lock `name`, which is held until the returned file is dropped. Fails if the file cannot be
+/// made.
 pub(crate) fn wait_for(workspace: &Workspace, name: &str) -> anyhow::Result<File> {
     let file = open(workspace, name)?;
     if let Err(TryLockError::WouldBlock) = file.try_lock() {

@@ -1,4 +1,5 @@
-//! Prints progress lines with the elapsed seconds. They go to standard error, to keep standard output machine-readable.
+//! Prints progress lines with the elapsed seconds. They go to standard error, to keep standard output
+//! machine-readable.
 
 use std::{fmt::Display, sync::OnceLock, time::Instant};
 

@@ -1,4 +1,5 @@
-//! `cargo xtask release`: builds everything that is shipped. `apps/cli/tools/pack.mjs` then packs it. See docs/releases.md.
+//! `cargo xtask release`: builds everything that is shipped. `apps/cli/tools/pack.mjs` then packs it. See
+//! docs/releases.md.
 
 use std::{path::PathBuf, process::Command};
 
@@ -30,7 +31,8 @@ const SHIPPED: &[Part] = &[Part::Worker, Part::Agent, Part::Reference, Part::Sit
     cargo xtask release --target aarch64-unknown-linux-gnu     add the gateway for another platform\n\n\
     docs/releases.md lists the steps of a release.")]
 pub(crate) struct Arguments {
-    /// Also build the gateway for this Rust target. Its standard library and C compiler must be installed. Repeatable.
+    /// Also build the gateway for this Rust target. Its standard library and C compiler must be installed.
+    /// Repeatable.
     #[arg(long = "target", value_name = "TRIPLE")]
     targets: Vec<String>,
     /// Make packages for `npm publish`, which fetch each other from the registry.

@@ -24,8 +24,8 @@ pub(crate) struct Stamp {
 }
 
 impl Stamp {
-    /// Computes the stamp of the step `name`. `inputs` are files or folders relative to the root; a missing one counts
-    /// as empty. `words` are any other values that the output depends on.
+    /// Computes the stamp of the step `name`. `inputs` are files or folders relative to the root; a missing
+    /// one counts as empty. `words` are any other values that the output depends on.
     ///
     /// # Errors
     /// Fails if an input cannot be read.

@@ -2,7 +2,8 @@
 
 use std::{panic::resume_unwind, thread};
 
-/// Runs `first` in a new thread and `second` in this one, and returns both results. A panic of either goes on in the caller.
+/// Runs `first` in a new thread and `second` in this one, and returns both results. A panic of either goes on
+/// in the caller.
 pub(crate) fn side_by_side<A: Send, B>(
     first: impl FnOnce() -> A + Send,
     second: impl FnOnce() -> B,

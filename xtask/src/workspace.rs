@@ -24,8 +24,8 @@ impl Workspace {
         }
     }
 
-    /// The same checkout, in which cargo compiles without its incremental cache. Filling that cache makes the first
-    /// build of a crate almost twice as slow, and pays only after small edits.
+    /// The same checkout, in which cargo compiles without its incremental cache. Filling that cache makes the
+    /// first build of a crate almost twice as slow, and pays only after small edits.
     pub(crate) fn without_incremental_cache(self) -> Self {
         Self {
             is_incremental: false,

@@ -1,7 +1,8 @@
-//! `cargo xtask proto`: writes the wire types, the RPC descriptions and the descriptor set into `proto/src/generated`.
+//! `cargo xtask proto`: writes the wire types, the RPC descriptions and the descriptor set into
+//! `proto/src/generated`.
 //!
-//! Those files are committed, so that no build has to compile a protobuf compiler first. A test keeps them current.
-//! `web-client/tools/wire_types.mjs` then generates the client's types from the descriptor set.
+//! Those files are committed, so that no build has to compile a protobuf compiler first. A test keeps them
+//! current. `web-client/tools/wire_types.mjs` then generates the client's types from the descriptor set.
 
 use std::{fmt::Write as _, path::Path};
 

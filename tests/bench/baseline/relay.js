@@ -1,6 +1,6 @@
 // The baseline for a post on WebSockets: our design in plain JavaScript, without any check. A client's socket ends in a
-// Worker, which passes every message on to one shard. The shard commits in batches, drops duplicates and writes three rows
-// for each envelope, as ours does.
+// Worker, which passes every message on to one shard. The shard commits in batches, drops duplicates and writes three
+// rows for each envelope, as ours does.
 //
 // A publish is a list of envelopes, each after its length in four bytes. An answer starts with 0x40, and a push with 0.
 

@@ -46,7 +46,10 @@ class Pair {
     return pair;
   }
 
-  /** Returns the milliseconds from the press of "Send" until the reader's chat has the row. Resolves when all work for the post has ended. */
+  /**
+   * Returns the milliseconds from the press of "Send" until the reader's chat has the row. Resolves when all work for
+   * the post has ended.
+   */
   async time(tripMs) {
     const text = await this.#type();
     this.#relay.tripMs = tripMs;

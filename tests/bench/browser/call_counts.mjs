@@ -1,4 +1,5 @@
-// Counts what the client asks of the browser. It wraps the browser's functions, so it needs no help from the build that it counts.
+// Counts what the client asks of the browser. It wraps the browser's functions, so it needs no help from the build that
+// it counts.
 
 /** The kinds of calls, each with its unit in the table. */
 export const KINDS = {
@@ -8,7 +9,10 @@ export const KINDS = {
   request: "HTTP requests",
 };
 
-/** Runs in a page or a worker, before any other script. Defines `takeCalls`, which returns the calls since it was last used. */
+/**
+ * Runs in a page or a worker, before any other script. Defines `takeCalls`, which returns the calls since it was last
+ * used.
+ */
 export function countCalls() {
   const calls = [];
   const scope = "document" in globalThis ? "page" : "worker";

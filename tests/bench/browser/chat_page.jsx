@@ -1,5 +1,5 @@
-// The app of a user who is logged in: the list and the chat of docs/react.md. A `bare` page draws nothing, and acknowledges `messages()`.
-// With `firstPost`, the page writes to a user as soon as it can.
+// The app of a user who is logged in: the list and the chat of docs/react.md. A `bare` page draws nothing, and
+// acknowledges `messages()`. With `firstPost`, the page writes to a user as soon as it can.
 
 import { Endpoint } from "@conclave/client";
 import { addressWith, conversation } from "@conclave/client/app";

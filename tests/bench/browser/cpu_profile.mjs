@@ -1,5 +1,5 @@
-// Prints where a page and its worker spend their time, from V8's sampling profiler. It records a trace, as DevTools does, because a
-// trace also has the first moments of a worker that starts meanwhile.
+// Prints where a page and its worker spend their time, from V8's sampling profiler. It records a trace, as DevTools
+// does, because a trace also has the first moments of a worker that starts meanwhile.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -74,8 +74,8 @@ function describe({ name, samples }) {
 }
 
 /**
- * Returns the result of `work`, which has the CPU time of the browser's `processes`. If `CONCLAVE_BENCH_PROFILE` is set and there is a
- * title `what`, also prints a profile and keeps its trace.
+ * Returns the result of `work`, which has the CPU time of the browser's `processes`. If `CONCLAVE_BENCH_PROFILE` is set
+ * and there is a title `what`, also prints a profile and keeps its trace.
  */
 export async function profiled(what, browser, work) {
   if (!isProfiled || !what) return work();

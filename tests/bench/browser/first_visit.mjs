@@ -1,4 +1,5 @@
-// Counts the network trips of a new user's first visit, from the navigation until her first post is at the other member.
+// Counts the network trips of a new user's first visit, from the navigation until her first post is at the other
+// member.
 
 import { Relay } from "../../support/relay.mjs";
 import { loginOf } from "../../support/users.mjs";

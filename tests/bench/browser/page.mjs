@@ -1,5 +1,5 @@
-// The app whose start is measured. It opens an endpoint, subscribes to the list and to one conversation, and marks that as read.
-// It draws nothing, because that cost is the app's own. Times are in milliseconds since the navigation began.
+// The app whose start is measured. It opens an endpoint, subscribes to the list and to one conversation, and marks that
+// as read. It draws nothing, because that cost is the app's own. Times are in milliseconds since the navigation began.
 
 import { Endpoint } from "@conclave/client";
 import { conversation, conversations } from "@conclave/client/app";
@@ -73,7 +73,10 @@ window.app = {
   /** Resolves when the list and the conversation first show, with the text `newest` if there is one. */
   firstShown: () => firstShown,
 
-  /** Resolves when the list and the view have been read from the open endpoint, every topic is read to its end, and nothing waits to be sent. */
+  /**
+   * Resolves when the list and the view have been read from the open endpoint, every topic is read to its end, and
+   * nothing waits to be sent.
+   */
   async started() {
     const endpoint = await opened;
     // Early rows lack the unread marks, so the page reads everything again.

@@ -49,7 +49,10 @@ export class Peers {
     return peers;
   }
 
-  /** Writes the first post, which needs the reader's `tab`. Then all accept the conversation, because a stranger's posts are slowed down. */
+  /**
+   * Writes the first post, which needs the reader's `tab`. Then all accept the conversation, because a stranger's posts
+   * are slowed down.
+   */
   async begin(tab) {
     await tab.call("registered");
     await this.post(1);

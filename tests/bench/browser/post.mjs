@@ -1,6 +1,6 @@
-// What a received post costs a user's page with `<Chat>` and a list, and a page that only reads and acknowledges `messages()`.
-// `post` measures the CPU time in a burst of posts, and `paced` in a long chat at a human pace.
-// `counts` counts the calls of the browser in a run of its own, because counting costs time.
+// What a received post costs a user's page with `<Chat>` and a list, and a page that only reads and acknowledges
+// `messages()`. `post` measures the CPU time in a burst of posts, and `paced` in a long chat at a human pace. `counts`
+// counts the calls of the browser in a run of its own, because counting costs time.
 
 import assert from "node:assert/strict";
 import { until } from "../../support/until.mjs";
@@ -138,7 +138,10 @@ async function fillLists(url, readers, count) {
   }
 }
 
-/** Returns `{ bare, chat }` for each build. Each has its own browser, so that it does not pay for another's timers. `stack` closes them. */
+/**
+ * Returns `{ bare, chat }` for each build. Each has its own browser, so that it does not pay for another's timers.
+ * `stack` closes them.
+ */
 async function openReaders(stack, machine, { conversations, isCounted }) {
   const sides = [];
   for (const build of BUILDS) {

@@ -1,4 +1,5 @@
-// The browser of the agents that are measured. Nothing else runs in it meanwhile, so the CPU time of its processes is theirs.
+// The browser of the agents that are measured. Nothing else runs in it meanwhile, so the CPU time of its processes is
+// theirs.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -30,7 +31,10 @@ class Tab {
     page.on("pageerror", (error) => console.error(`uncaught in the page: ${error.stack}`));
   }
 
-  /** Loads a build's page for the agent `name`. `options` are further options of `Endpoint.open`; the page's script explains the others. */
+  /**
+   * Loads a build's page for the agent `name`. `options` are further options of `Endpoint.open`; the page's script
+   * explains the others.
+   */
   async load({ page = "views", build = CURRENT, name, options, ...rest }) {
     const app = JSON.stringify({ options: { url: this.#url, name, storageName: name, ...options }, ...rest });
     await this.#page.goto(`${this.#site}/${build.name}/${page}.html?${new URLSearchParams({ app })}`, {
@@ -98,11 +102,13 @@ export class ReadersBrowser {
   }
 
   /**
-   * Waits until the browser is quiet, and runs `work`. Returns its result, with the CPU time of all processes, and the peak memory of
-   * the page's process, in which its worker runs too. With `CONCLAVE_BENCH_PROFILE`, prints a profile under the title `what`, if there is one.
+   * Waits until the browser is quiet, and runs `work`. Returns its result, with the CPU time of all processes, and the
+   * peak memory of the page's process, in which its worker runs too. With `CONCLAVE_BENCH_PROFILE`, prints a profile
+   * under the title `what`, if there is one.
    */
   async measure(what, work) {
-    // A new tab and a closed one keep the browser busy for a while. That work would make the two sides of a ratio more alike.
+    // A new tab and a closed one keep the browser busy for a while. That work would make the two sides of a ratio more
+    // alike.
     await quiet();
     return profiled(what, this.#context.browser(), async () => {
       const before = await this.#processes();

@@ -1,5 +1,6 @@
-// Serves the benchmark's pages as an app would: bundled with the client, from an origin of its own, and with files that the browser may cache.
-// Each build has a folder of its name. They share the origin, so that one can open another's store.
+// Serves the benchmark's pages as an app would: bundled with the client, from an origin of its own, and with files that
+// the browser may cache. Each build has a folder of its name. They share the origin, so that one can open another's
+// store.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -14,7 +15,9 @@ const MODULE = "conclave_web_client_bg.wasm";
 const PAGES = { views: "page.mjs", chat: "chat_page.jsx" };
 const HEAD = '<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">';
 
-/** Returns a function that finds the file of a public entry point, such as `./app`. Other files differ between builds. */
+/**
+ * Returns a function that finds the file of a public entry point, such as `./app`. Other files differ between builds.
+ */
 function entryPointsOf({ client }) {
   const { exports } = JSON.parse(fs.readFileSync(path.join(client, "package.json"), "utf8"));
   return (name) => {
@@ -23,7 +26,10 @@ function entryPointsOf({ client }) {
   };
 }
 
-/** A release has no function names. So a profile takes the TypeScript sources, and the module as it is before `wasm-opt`. */
+/**
+ * A release has no function names. So a profile takes the TypeScript sources, and the module as it is before
+ * `wasm-opt`.
+ */
 function withNames(name) {
   if (name.endsWith(MODULE)) return path.join(root, "target/client-module/plain.wasm");
   return path.join(root, "web-client/ts", `${name === "." ? "index" : name}.ts`);
@@ -64,7 +70,9 @@ async function writePages(folder, build, isCounted) {
     fs.writeFileSync(path.join(folder, `${page}.html`), `${HEAD}<script type="module" src="${page}.js"></script>`);
 }
 
-/** Builds the site into `folder`, and serves it. With `isCounted`, pages and workers count their calls of the browser. */
+/**
+ * Builds the site into `folder`, and serves it. With `isCounted`, pages and workers count their calls of the browser.
+ */
 export async function serveSite(folder, { builds = [CURRENT], isCounted = false } = {}) {
   for (const build of builds) await writePages(path.join(folder, build.name), build, isCounted);
   // `writeLongHistory` needs an empty page and the unbundled client.

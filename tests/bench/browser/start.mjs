@@ -34,7 +34,8 @@ class Reader {
     reader.#app = { name, address };
     reader.#posts = posts;
     reader.#conversations = conversations;
-    // The endpoint has not written these rows, so its first start checks them in full. That start also fills the HTTP cache.
+    // The endpoint has not written these rows, so its first start checks them in full. That start also fills the HTTP
+    // cache.
     await reader.start();
     return reader;
   }
@@ -44,7 +45,10 @@ class Reader {
     return `${this.#posts.toLocaleString("en")} posts in ${where}`;
   }
 
-  /** Loads the page in a new tab. The last start shows that a post can be sent. No earlier one does, because nobody certifies that post. */
+  /**
+   * Loads the page in a new tab. The last start shows that a post can be sent. No earlier one does, because nobody
+   * certifies that post.
+   */
   async start({ isLast = false, ...page } = {}) {
     await using tab = await this.#browser.newTab();
     const title = isLast && `a start with ${this}`;

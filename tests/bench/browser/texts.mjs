@@ -1,4 +1,5 @@
-// What a stranger's hostile posts cost a page with the list and `<Chat>`. He announces them while she is away, and leaves.
+// What a stranger's hostile posts cost a page with the list and `<Chat>`. He announces them while she is away, and
+// leaves.
 
 import { HOSTILE_POSTS } from "../../support/hostile_texts.mjs";
 import { until } from "../../support/until.mjs";

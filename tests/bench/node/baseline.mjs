@@ -1,4 +1,5 @@
-// The cryptography that the conversation specification demands, done bare with node:crypto: no JSON, no base64, no store and no socket.
+// The cryptography that the conversation specification demands, done bare with node:crypto: no JSON, no base64, no
+// store and no socket.
 
 import crypto from "node:crypto";
 

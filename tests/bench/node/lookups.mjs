@@ -1,4 +1,5 @@
-// Counts the Registry lookups that one post causes after more than a minute of silence, if every member has the conversation open.
+// Counts the Registry lookups that one post causes after more than a minute of silence, if every member has the
+// conversation open.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { conversation } from "../../../target/client-package/dist/app.js";
@@ -19,7 +20,9 @@ const POST_MS = 5 * 60_000;
 /** A lookup that follows the post's last row within this time still counts. */
 const AFTERMATH_MS = 2_000;
 
-/** Users with one device each, whose views are open. They have a relay of their own, so that their calls can be counted. */
+/**
+ * Users with one device each, whose views are open. They have a relay of their own, so that their calls can be counted.
+ */
 class Group {
   #relay;
   #views = [];

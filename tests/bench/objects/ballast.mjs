@@ -13,7 +13,10 @@ const PREFIX = "conclave/agent/";
 const textOf = (bytes) => Buffer.from(bytes).toString("latin1");
 const partsOf = (key) => key.slice(1, -1).split("\0\x02");
 
-/** A copy's name differs in six letters, which begin this far before its end. The first and last characters of an id may have a meaning. */
+/**
+ * A copy's name differs in six letters, which begin this far before its end. The first and last characters of an id may
+ * have a meaning.
+ */
 const LETTERS_FROM_END = 10;
 const lettersOf = (number) => Buffer.from([...String(number).padStart(6, "0")].map((digit) => 97 + Number(digit)));
 

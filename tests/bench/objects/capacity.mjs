@@ -14,7 +14,9 @@ export async function measure(stage, scaled) {
   const devices = await Promise.all(Array.from({ length: USERS }, (_, index) => stage.device(`user-${index}`)));
   let bytes = 0;
 
-  /** Gives each of `senders` `count` rounds of two exchanges. Returns the growth of the storage for one round, in KB. */
+  /**
+   * Gives each of `senders` `count` rounds of two exchanges. Returns the growth of the storage for one round, in KB.
+   */
   const growth = async (senders, count) => {
     await Promise.all(senders.map((device) => repeat(2 * count, () => stage.exchange("assistant", device))));
     await stage.asleep("assistant");

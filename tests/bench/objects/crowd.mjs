@@ -1,4 +1,5 @@
-// Makes an agent talk with many users, a third of whom never return. Then it scrubs that store, and restarts the Router.
+// Makes an agent talk with many users, a third of whom never return. Then it scrubs that store, and restarts the
+// Router.
 
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { operate } from "../../support/operator.mjs";
@@ -15,7 +16,10 @@ const SLOWDOWN_MAX = 1.25;
 /** The budget for the counts among them. Timers decide how often a conversation is evicted and loaded again. */
 const GROWTH_MAX = 1.5;
 
-/** The budget for each user. A longer wake has more retries, so this leaves room for a request to catch up and all eight of them. */
+/**
+ * The budget for each user. A longer wake has more retries, so this leaves room for a request to catch up and all eight
+ * of them.
+ */
 const RESTORE_PUBLISHES_MAX = 10;
 
 /** The costs other than CPU time. */

@@ -14,7 +14,10 @@ export const NESTED = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{""
 
 const send = (endpoint, [content, options]) => endpoint.send("agent:assistant", content, options);
 
-/** How many steps of each flood come before the honest message, and one step. The flooder has its own process, so it cannot slow the sender. */
+/**
+ * How many steps of each flood come before the honest message, and one step. The flooder has its own process, so it
+ * cannot slow the sender.
+ */
 const FLOODS = {
   nudges: [50, (flooder) => flooder.run((endpoint) => endpoint.nudge()).then(() => flooder.run(send, ["quiet"]))],
   exchanges: [40, (flooder) => flooder.run(send, ["hello"])],
@@ -22,7 +25,10 @@ const FLOODS = {
   messages: [20, (flooder) => flooder.run(send, ["slow"])],
 };
 
-/** Reports the isolate's memory since the last `limits.take`. Its samples can miss a short peak, so this also checks the peak of wasm memory. */
+/**
+ * Reports the isolate's memory since the last `limits.take`. Its samples can miss a short peak, so this also checks the
+ * peak of wasm memory.
+ */
 export async function reportMemory(objects, situation) {
   reportCount(`memory ${situation}`, (await objects.limits.take()).memoryBytes / MIB, "MiB", { goal: MIB_MAX });
   checkCount(`the most wasm memory so far, ${situation}`, (await objects.call("assistant", "wasmPeak")) / MIB, "MiB", {

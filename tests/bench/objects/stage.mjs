@@ -54,7 +54,9 @@ export class Stage {
     return this.#machine.member(undefined, { store: ":memory:", credential: await loginOf(user) });
   }
 
-  /** Makes an agent write to a device, which may be away. Resolves with the post's text when the agent has stored it. */
+  /**
+   * Makes an agent write to a device, which may be away. Resolves with the post's text when the agent has stored it.
+   */
   async post(agent, { address }) {
     const text = `post ${(this.#posts += 1)}`;
     await this.objects.call(agent, "say", address, text);

@@ -1,4 +1,5 @@
-// Compares the wakes of a new agent with those of a large one. The large one has three real users, and copies of two as ballast.
+// Compares the wakes of a new agent with those of a large one. The large one has three real users, and copies of two as
+// ballast.
 
 import { checkCount, reportCount, reportTurns, reportValue } from "../support/figures.mjs";
 import { Ballast } from "./ballast.mjs";
@@ -6,7 +7,10 @@ import { counted, eventually, postsWith, repeat } from "./stage.mjs";
 
 const POSTS_EACH = 40;
 
-/** The posts of the longest conversation, which are real. `CONCLAVE_BENCH_LONG=20000` measures the history that the goals are meant for. */
+/**
+ * The posts of the longest conversation, which are real. `CONCLAVE_BENCH_LONG=20000` measures the history that the
+ * goals are meant for.
+ */
 const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 800);
 
 /** What else a wake of the large agent costs, and the goal for its ratio to a new agent's. */

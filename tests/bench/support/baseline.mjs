@@ -11,7 +11,10 @@ const root = fileURLToPath(new URL("../../../", import.meta.url));
 const workerd = path.join(root, "node_modules/workerd/bin/workerd");
 const config = path.join(root, "tests/bench/baseline/baseline.capnp");
 
-/** Starts workerd with the baselines and waits until it listens. `socket` chooses one: "http" is baseline.js, "relay" is relay.js. */
+/**
+ * Starts workerd with the baselines and waits until it listens. `socket` chooses one: "http" is baseline.js, "relay" is
+ * relay.js.
+ */
 export async function startBaseline(socket = "http") {
   const state = temporaryFolder();
   const flags = [

@@ -1,5 +1,5 @@
-// The builds that a benchmark runs: this checkout's, and with `--against FOLDER` an earlier one. Like `target`, the folder has `worker` and `client-package`.
-// `cargo xtask bench --against COMMIT` makes it.
+// The builds that a benchmark runs: this checkout's, and with `--against FOLDER` an earlier one. Like `target`, the
+// folder has `worker` and `client-package`. `cargo xtask bench --against COMMIT` makes it.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -24,8 +24,8 @@ if (isComparison && ![BUILDS[0].client, BUILDS[0].worker].every(fs.existsSync))
   throw new Error(`${against} lacks the built client or Worker`);
 
 /**
- * Runs `measure(side, isLast)` for each of `sides`, `count` times. Returns each turn's results, in the order of `sides`.
- * Every second turn runs backwards, so that a machine that is slowing down favours no side.
+ * Runs `measure(side, isLast)` for each of `sides`, `count` times. Returns each turn's results, in the order of
+ * `sides`. Every second turn runs backwards, so that a machine that is slowing down favours no side.
  */
 export async function inTurns(count, sides, measure) {
   const turns = [];

@@ -1,4 +1,5 @@
-// Counts the calls and rows of a deployment's objects, which do not depend on the machine's speed. Start at `CountedDeployment.count`.
+// Counts the calls and rows of a deployment's objects, which do not depend on the machine's speed. Start at
+// `CountedDeployment.count`.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -7,7 +8,10 @@ import { root } from "../../support/project.mjs";
 
 /** What can wake an object: a method's call, a Worker's new WebSocket, a message on it, its end, and an alarm. */
 const EVENTS = ["calls", "connections", "messages", "closes", "alarms"];
-/** The rows are those that Cloudflare bills, with index rows. The transactions are the explicit ones. A load is a statement that reads envelopes' bodies. */
+/**
+ * The rows are those that Cloudflare bills, with index rows. The transactions are the explicit ones. A load is a
+ * statement that reads envelopes' bodies.
+ */
 const SQL = ["statements", "loads", "transactions", "rowsRead", "rowsWritten"];
 
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
@@ -37,8 +41,8 @@ export class CountedDeployment extends Deployment {
   }
 
   /**
-   * Returns what the `shards`, the `sequencer` and the `registry` did while `work` ran. Each has a number for every name in `EVENTS`
-   * and `SQL`, and `events`, the sum of the former.
+   * Returns what the `shards`, the `sequencer` and the `registry` did while `work` ran. Each has a number for every
+   * name in `EVENTS` and `SQL`, and `events`, the sum of the former.
    */
   async count(work) {
     const before = await this.#read();

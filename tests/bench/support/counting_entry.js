@@ -1,5 +1,6 @@
-// The entry module of a `CountedDeployment`. It wraps the built Worker, counts what each object does, and serves the counts at `/counts`.
-// Local workerd runs the Worker and all objects in one isolate. So the counts outlive an object's sleep, and reading them wakes no object.
+// The entry module of a `CountedDeployment`. It wraps the built Worker, counts what each object does, and serves the
+// counts at `/counts`. Local workerd runs the Worker and all objects in one isolate. So the counts outlive an object's
+// sleep, and reading them wakes no object.
 
 import * as built from "./built.js";
 

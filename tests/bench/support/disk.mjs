@@ -23,7 +23,9 @@ export class DiskWatch {
     }, SAMPLE_MS);
   }
 
-  /** Estimates how many milliseconds the main thread has waited for the disk, between two values of `performance.now()`. */
+  /**
+   * Estimates how many milliseconds the main thread has waited for the disk, between two values of `performance.now()`.
+   */
   waitedMs(fromMs, toMs) {
     const overlap = ([startMs, endMs]) => Math.max(Math.min(endMs, toMs) - Math.max(startMs, fromMs), 0);
     return this.#waits.reduce((sum, wait) => sum + overlap(wait), 0);

@@ -1,8 +1,8 @@
-// Compares Conclave with a baseline; start at `compare`. The two run in short alternating turns, so other
-// load on the machine affects both. The medians go to standard output for `cargo xtask bench`, one JSON object per
-// line.
+// Compares Conclave with a baseline; start at `compare`. The two run in short alternating turns, so other load on the
+// machine affects both. The medians go to standard output for `cargo xtask bench`, one JSON object per line.
 //
-// Any result may have a goal, and only a count may have a budget: see `limits.mjs`. Both apply to the ratio, or to the value if there is no baseline.
+// Any result may have a goal, and only a count may have a budget: see `limits.mjs`. Both apply to the ratio, or to the
+// value if there is no baseline.
 
 import { isSlowdown, judgeGoal, judgeBudget, meetsGoal } from "./limits.mjs";
 import { Side, median } from "./load.mjs";
@@ -11,7 +11,10 @@ import { profile } from "./profile.mjs";
 /** Whether to do a shorter, less precise run. */
 export const isQuick = process.argv.includes("--quick");
 
-/** Returns those of a family's `parts` that `CONCLAVE_BENCH_PARTS` names, such as `posts,wakes`, or all of them if it is not set. */
+/**
+ * Returns those of a family's `parts` that `CONCLAVE_BENCH_PARTS` names, such as `posts,wakes`, or all of them if it is
+ * not set.
+ */
 export function chosenParts(parts) {
   const named = process.env.CONCLAVE_BENCH_PARTS?.split(",") ?? parts;
   return parts.filter((part) => named.includes(part));
@@ -86,7 +89,9 @@ export function report(result) {
   take(result);
 }
 
-/** Prints the medians of `turns`, which are pairs of a baseline and a cost. `goal` is an upper limit for their ratio. */
+/**
+ * Prints the medians of `turns`, which are pairs of a baseline and a cost. `goal` is an upper limit for their ratio.
+ */
 export function reportTurns(what, turns, unit, goal) {
   const [baseline, conclave] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
   const ratio = median(turns.map(([theirs, ours]) => ours / theirs));
@@ -94,8 +99,8 @@ export function reportTurns(what, turns, unit, goal) {
 }
 
 /**
- * Prints the medians of `turns`, which are pairs of an earlier build's cost and the current one's, each with its lowest and highest value.
- * A baseline of 0 gives no ratio. `budget` is an upper limit for the current build's median count.
+ * Prints the medians of `turns`, which are pairs of an earlier build's cost and the current one's, each with its lowest
+ * and highest value. A baseline of 0 gives no ratio. `budget` is an upper limit for the current build's median count.
  */
 export function reportSpread(what, turns, unit, budget) {
   const spread = (values, text) => {
@@ -139,8 +144,8 @@ function countResult(what, count, unit, { baseline, goal, budget = goal } = {}) 
 }
 
 /**
- * Prints a count. `options` may have a `baseline`, and the upper limits `goal` and `budget`. The budget is the goal by default.
- * Throws if it has a budget, and `unit` is no count.
+ * Prints a count. `options` may have a `baseline`, and the upper limits `goal` and `budget`. The budget is the goal by
+ * default. Throws if it has a budget, and `unit` is no count.
  */
 export function reportCount(what, count, unit, options) {
   report(countResult(what, count, unit, options));
@@ -152,7 +157,10 @@ export function checkCount(what, count, unit, options) {
   if (judgeBudget([result]).isExceeded || !meetsGoal(result)) report(result);
 }
 
-/** Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. `conclave.pid` is the process to profile. */
+/**
+ * Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. `conclave.pid` is
+ * the process to profile.
+ */
 export function compare(what, options) {
   return repeatNearGoal(() => compareOnce(what, options));
 }

@@ -1,5 +1,6 @@
-// Judges results. Machines differ twofold in speed, and their ratios differ too. So only two verdicts make `cargo xtask bench` fail:
-// a count above its *budget*, and a *slowdown* beside an earlier build on the same machine. A missed *goal* is only reported.
+// Judges results. Machines differ twofold in speed, and their ratios differ too. So only two verdicts make
+// `cargo xtask bench` fail: a count above its *budget*, and a *slowdown* beside an earlier build on the same machine. A
+// missed *goal* is only reported.
 
 /** What can be counted. A faster machine changes none of these. */
 const COUNTS =
@@ -7,7 +8,10 @@ const COUNTS =
 /** Such a word turns a count into a rate, as in "rows/s" or "calls a second". */
 const TIME = /\b(ms|s|seconds?|minutes?|CPU)\b/;
 
-/** A slowdown needs this many turns. Of two equal builds, one loses them all by chance once in 64 runs, even without a margin. */
+/**
+ * A slowdown needs this many turns. Of two equal builds, one loses them all by chance once in 64 runs, even without a
+ * margin.
+ */
 export const COMPARED_TURNS = 6;
 /** Every turn's ratio must be above this. Equal builds seldom differ as much in one turn. */
 const SLOWDOWN_RATIO = 1.1;
@@ -28,7 +32,10 @@ export function judgeGoal(runs) {
   };
 }
 
-/** Returns the budget of one result in words, and whether one of its `runs` exceeds it. Throws if the result is no count. */
+/**
+ * Returns the budget of one result in words, and whether one of its `runs` exceeds it. Throws if the result is no
+ * count.
+ */
 export function judgeBudget(runs) {
   const [{ what, unit, budget }] = runs;
   if (budget === undefined) return null;

@@ -30,7 +30,10 @@ export class Side {
     return side;
   }
 
-  /** Sends requests for `milliseconds`. Returns responses per second, body bytes per second, and the median latency in ms. */
+  /**
+   * Sends requests for `milliseconds`. Returns responses per second, body bytes per second, and the median latency in
+   * ms.
+   */
   async run(milliseconds) {
     const begin = performance.now();
     const end = begin + milliseconds;

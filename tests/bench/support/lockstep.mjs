@@ -1,5 +1,6 @@
-// Counts network trips. A time divided by a link's delay would include work, which differs between machines. So the links run in lockstep:
-// they hold what the clients send until every process is quiet, and then let it all pass, with its answers. That is one trip.
+// Counts network trips. A time divided by a link's delay would include work, which differs between machines. So the
+// links run in lockstep: they hold what the clients send until every process is quiet, and then let it all pass, with
+// its answers. That is one trip.
 
 import { until } from "../../support/until.mjs";
 import { quiet } from "./quiet.mjs";
@@ -23,7 +24,9 @@ export class Lockstep {
     this.#hold();
   }
 
-  /** Makes trips until `isDone`, and prints the calls that were sent for each. Returns the number of all trips so far. */
+  /**
+   * Makes trips until `isDone`, and prints the calls that were sent for each. Returns the number of all trips so far.
+   */
   async stepUntil(isDone) {
     while (this.#trips <= TRIPS_MAX) {
       await until("a call, or the end", () => this.#isHolding() || isDone());
@@ -70,8 +73,8 @@ export class Lockstep {
 }
 
 /**
- * Returns the trips that `count` finds. Above `budget` it counts again, and takes the fewest. On a very slow machine, a client can give
- * up on a call that is held, and repeat it. A trip that the code needs shows in every attempt.
+ * Returns the trips that `count` finds. Above `budget` it counts again, and takes the fewest. On a very slow machine, a
+ * client can give up on a call that is held, and repeat it. A trip that the code needs shows in every attempt.
  */
 export async function fewestTrips(budget, count) {
   let fewest = Infinity;

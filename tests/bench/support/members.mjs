@@ -1,4 +1,5 @@
-// Real endpoints that reach a `CountedDeployment` through a relay, so that both ends of a post are counted. Start at `Members.countPosts`.
+// Real endpoints that reach a `CountedDeployment` through a relay, so that both ends of a post are counted. Start at
+// `Members.countPosts`.
 
 import { Endpoint } from "../../../target/client-package/dist/node.js";
 import { temporaryFolder } from "../../support/deployment.mjs";
@@ -48,7 +49,9 @@ export class Members {
     });
   }
 
-  /** Closes every endpoint, and counts the author's next start. The counts may include the end of the old connections. */
+  /**
+   * Closes every endpoint, and counts the author's next start. The counts may include the end of the old connections.
+   */
   async countStart() {
     await this.#closeEndpoints();
     return this.#count(async () => {
@@ -58,7 +61,10 @@ export class Members {
     });
   }
 
-  /** Returns the deployment's counts, and as `clients` the list of the endpoints' calls and the number of connections that they sent on. */
+  /**
+   * Returns the deployment's counts, and as `clients` the list of the endpoints' calls and the number of connections
+   * that they sent on.
+   */
   async #count(work) {
     this.#relay.events = [];
     const objects = await this.#deployment.count(work);

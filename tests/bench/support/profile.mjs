@@ -1,5 +1,5 @@
-// Samples the runtime with Linux's `perf`, and prints where its CPU time goes. Unlike a profile from V8, this includes the
-// kernel, SQLite and the runtime's own code, and leaves out the time spent waiting.
+// Samples the runtime with Linux's `perf`, and prints where its CPU time goes. Unlike a profile from V8, this includes
+// the kernel, SQLite and the runtime's own code, and leaves out the time spent waiting.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// Counts what a timed request costs the shard. These counts have the budgets of the families `publish`, `query` and `streams`.
+// Counts what a timed request costs the shard. These counts have the budgets of the families `publish`, `query` and
+// `streams`.
 
 import { reportCount } from "./figures.mjs";
 import { Connection } from "./http.mjs";

@@ -1,4 +1,5 @@
-// Waits until the members of a conversation no longer trust their device lists. The wait is real, so the views' timers run as they do for a user.
+// Waits until the members of a conversation no longer trust their device lists. The wait is real, so the views' timers
+// run as they do for a user.
 
 import { until } from "../../support/until.mjs";
 
@@ -11,7 +12,10 @@ const POLL_MS = 500;
 /** Whether one of a relay's `calls` asks the Registry for a user's devices. */
 export const isLookup = (call) => /^(POST|socket) LookupUser$/.test(call);
 
-/** Resolves after more than a minute in which no lookup has passed `relay`. For a view that has just opened, that takes three minutes. */
+/**
+ * Resolves after more than a minute in which no lookup has passed `relay`. For a view that has just opened, that takes
+ * three minutes.
+ */
 export function silence(relay) {
   const startMs = performance.now();
   const lastLookupMs = () => relay.events.findLast(({ call }) => isLookup(call))?.atMs ?? startMs;

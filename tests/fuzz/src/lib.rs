@@ -1,9 +1,9 @@
 #![forbid(unsafe_code)]
-//! Fuzz targets for every decoder of untrusted bytes. A target must not panic or fail an assertion on any input.
-//! `cargo xtask fuzz` searches for such inputs; this crate's tests replay the saved corpus.
+//! Fuzz targets for every decoder of untrusted bytes. A target must not panic or fail an assertion on any
+//! input. `cargo xtask fuzz` searches for such inputs; this crate's tests replay the saved corpus.
 //!
-//! [`targets`] has one file per target, and [`TARGETS`] lists them. The `.mjs` files beside them are targets for the
-//! TypeScript client.
+//! [`targets`] has one file per target, and [`TARGETS`] lists them. The `.mjs` files beside them are targets
+//! for the TypeScript client.
 
 pub mod targets;
 

@@ -35,7 +35,8 @@ fn every_decoder_holds_for_its_whole_corpus() {
     }
 }
 
-// A seed in an outdated wire format is refused early, and the fuzzer then never reaches the rest of the decoder.
+// A seed in an outdated wire format is refused early, and the fuzzer then never reaches the rest of the
+// decoder.
 #[test]
 fn the_signed_seeds_are_in_the_current_wire_format() {
     let seed = |name: &str| fs::read(fuzz_folder().join("corpus").join(name)).expect("a seed");

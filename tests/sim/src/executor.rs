@@ -1,5 +1,5 @@
-//! A deterministic single-threaded executor with virtual time. The seed decides which ready task runs next, and the
-//! clock advances only when no task is ready.
+//! A deterministic single-threaded executor with virtual time. The seed decides which ready task runs next,
+//! and the clock advances only when no task is ready.
 
 use std::{
     cell::{Cell, RefCell},
@@ -116,8 +116,8 @@ impl Executor {
         }
     }
 
-    /// Runs until `is_done` is true, the virtual time `end_ns` or `steps_max` is reached, or no task can ever run
-    /// again. Returns `is_done()`.
+    /// Runs until `is_done` is true, the virtual time `end_ns` or `steps_max` is reached, or no task can ever
+    /// run again. Returns `is_done()`.
     pub fn run(&self, random: &Random, end_ns: u64, steps_max: u64, is_done: impl Fn() -> bool) -> bool {
         let last_step = self.steps.get().saturating_add(steps_max);
         while !is_done() && self.steps.get() < last_step {

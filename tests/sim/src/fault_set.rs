@@ -1,5 +1,5 @@
-//! Selects the kinds of fault to inject and their rates. Each seed gets its own random mix, from almost no faults to
-//! very many.
+//! Selects the kinds of fault to inject and their rates. Each seed gets its own random mix, from almost no
+//! faults to very many.
 
 use std::str::FromStr;
 
@@ -12,8 +12,8 @@ pub trait FaultKind: Copy + PartialEq + ValueEnum {
     /// The probability of this fault, in thousandths, at a `strength` from 1 to 100.
     fn rate(self, strength: u64) -> u64;
 
-    /// Whether each seed draws a rate for this kind. Any other kind is on whenever it is allowed, and takes none of the
-    /// run's random numbers.
+    /// Whether each seed draws a rate for this kind. Any other kind is on whenever it is allowed, and takes
+    /// none of the run's random numbers.
     fn has_rate(self) -> bool {
         true
     }
@@ -79,7 +79,8 @@ impl<K: FaultKind> FromStr for FaultSet<K> {
 pub struct Rates<K>(Vec<(K, u64)>);
 
 impl<K: FaultKind> Rates<K> {
-    /// Picks one seed's rates. Enables each allowed kind with a chance of `likely` in 1,000, at a random strength.
+    /// Picks one seed's rates. Enables each allowed kind with a chance of `likely` in 1,000, at a random
+    /// strength.
     pub fn draw(set: &FaultSet<K>, likely: u64, random: &Random) -> Self {
         let draw = |kind: &K| {
             let is_on = random.chance(likely);

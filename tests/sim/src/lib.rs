@@ -1,8 +1,9 @@
 #![forbid(unsafe_code)]
 //! Deterministic simulation of the backend and of conversations, with faults, replayable from a seed.
 //!
-//! [`executor`] and [`random`] provide one thread, virtual time and seeded choices. [`backend`] simulates `topiclog`,
-//! and [`conversation`] simulates the conversation engine. Both implement [`Simulation`]; start at [`simulate`].
+//! [`executor`] and [`random`] provide one thread, virtual time and seeded choices. [`backend`] simulates
+//! `topiclog`, and [`conversation`] simulates the conversation engine. Both implement [`Simulation`]; start
+//! at [`simulate`].
 
 pub mod backend;
 pub mod conversation;

@@ -33,7 +33,8 @@ enum Command {
     Conversation(Run<conversation::simulation::Options>),
     /// What a publish waits for when many shards share one Sequencer.
     Load(Load),
-    /// Reads the JSON history of a real deployment from standard input, and prints one line for each violation.
+    /// Reads the JSON history of a real deployment from standard input, and prints one line for each
+    /// violation.
     CheckHistory,
 }
 

@@ -1,4 +1,5 @@
-//! The interface that both simulations implement, and the function that runs a seed and builds its [`Report`].
+//! The interface that both simulations implement, and the function that runs a seed and builds its
+//! [`Report`].
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

@@ -54,7 +54,8 @@ fn seeds_that_once_failed_hold() {
     }
 }
 
-// API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
+// API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289,
+// API-290, API-291
 #[test]
 fn everything_holds_in_the_first_seeds() {
     run(Workload::Mixed, 1..=16);
@@ -113,19 +114,22 @@ mod thorough {
     use super::*;
     use crate::scale;
 
-    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
+    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288,
+    // API-289, API-290, API-291
     #[test]
     fn everything_holds_in_seeds_17_to_44() {
         run(Workload::Mixed, 17..=44);
     }
 
-    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
+    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288,
+    // API-289, API-290, API-291
     #[test]
     fn everything_holds_in_seeds_45_to_72() {
         run(Workload::Mixed, 45..=72);
     }
 
-    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288, API-289, API-290, API-291
+    // API-201, API-202, API-203, API-220, API-221, API-222, API-224, API-254, API-286, API-287, API-288,
+    // API-289, API-290, API-291
     #[test]
     fn everything_holds_in_the_seeds_from_73() {
         run(Workload::Mixed, 73..=seeds(Workload::Mixed));

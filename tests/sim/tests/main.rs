@@ -1,5 +1,5 @@
-//! Runs both simulations on fixed seeds, and the backend's behaviour tests. They are one program, because each program
-//! takes long to compile. The quick run leaves out the modules named `thorough`.
+//! Runs both simulations on fixed seeds, and the backend's behaviour tests. They are one program, because
+//! each program takes long to compile. The quick run leaves out the modules named `thorough`.
 
 mod backend;
 mod behaviour;

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// A Worker whose objects open a recorded store, and are reset while they do. It runs from a copy in a release's `dist` folder.
+// A Worker whose objects open a recorded store, and are reset while they do. It runs from a copy in a release's `dist`
+// folder.
 
 import { DurableObject } from "cloudflare:workers";
 import wasm from "./conclave_web_client_bg.wasm";
@@ -20,7 +21,10 @@ export class Agent extends DurableObject {
     return database.readNow([[table, "below", [], 1_000]])[0].map(([, bytes]) => new TextDecoder().decode(bytes));
   }
 
-  /** Opens the agent offline, with a reset inside the commit of that number. Returns the tables that it read before its first commit. */
+  /**
+   * Opens the agent offline, with a reset inside the commit of that number. Returns the tables that it read before its
+   * first commit.
+   */
   async open(fatalCommit) {
     const { storage } = this.ctx;
     const read = new Set();

@@ -1,6 +1,7 @@
 // @ts-nocheck
-// A Worker with the backend, in which a test can hold one step of a reshard. `/hold?shard=shard-2&step=Switch` keeps that step from running
-// until the runtime ends. With `&times=1`, a repeat of the step runs. `/hold` tells whether the step has arrived.
+// A Worker with the backend, in which a test can hold one step of a reshard. `/hold?shard=shard-2&step=Switch` keeps
+// that step from running until the runtime ends. With `&times=1`, a repeat of the step runs. `/hold` tells whether the
+// step has arrived.
 
 import { DurableObject } from "cloudflare:workers";
 import { routeConclave, ConclaveShard as Shard } from "conclave/worker";

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// A Worker whose agents answer each text with "re: " and the text. `POST /NAME/METHOD` calls a method of the object NAME.
+// A Worker whose agents answer each text with "re: " and the text. `POST /NAME/METHOD` calls a method of the object
+// NAME.
 
 import { contentText, Endpoint } from "@conclave/client";
 import { acceptDevice, listDevices } from "@conclave/client/app";
@@ -114,14 +115,20 @@ export class Agent extends AgentObject {
     super.onError(error, ids);
   }
 
-  /** Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the second's opened. */
+  /**
+   * Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the
+   * second's opened.
+   */
   async reload() {
     let hasClosed = false;
     await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
     return new Agent(this.ctx, this.env).use(() => hasClosed);
   }
 
-  /** Like `reload`, but the second instance opens nothing. Resolves when the first one's endpoint, which is in use, has closed. */
+  /**
+   * Like `reload`, but the second instance opens nothing. Resolves when the first one's endpoint, which is in use, has
+   * closed.
+   */
   reloadWhileBusy() {
     return this.use(async (endpoint) => {
       void new Agent(this.ctx, this.env);
@@ -207,7 +214,10 @@ export class Agent extends AgentObject {
     return [...places].map((place) => JSON.parse(place).slice(1));
   }
 
-  /** The store's tables that have one of these texts in a key or a row, even in an outdated one. Does not open the agent. */
+  /**
+   * The store's tables that have one of these texts in a key or a row, even in an outdated one. Does not open the
+   * agent.
+   */
   tablesWith(texts) {
     const { sql } = this.ctx.storage;
     const has = (table, text) =>
@@ -260,7 +270,8 @@ export default {
     const [, name, method] = new URL(request.url).pathname.split("/");
     if (method === "log") return Response.json({ result: logOf(name) });
     if (method === "resetAfter") {
-      // Plants a reset, in the turn of a later commit or just after it. Not through the object: the reset could lose the answer.
+      // Plants a reset, in the turn of a later commit or just after it. Not through the object: the reset could lose
+      // the answer.
       const [commits, isInTurn] = await request.json();
       logOf(name).fault = { commits, isInTurn };
       return Response.json({});

@@ -1,4 +1,5 @@
-// Keeps the largest allowed publishes and reads under way, beside uploads that never end and responses that are not read.
+// Keeps the largest allowed publishes and reads under way, beside uploads that never end and responses that are not
+// read.
 
 /** @import { Attacker } from "../flood.mjs" */
 import { setMaxListeners } from "node:events";

@@ -6,7 +6,8 @@ import { registerAgent } from "../agents.mjs";
 import { inviterOf, publishAs } from "../private_topics.mjs";
 
 /**
- * Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of invitations.
+ * Each of `names` new agents sends `each` valid invitations, all to different groups. Returns the number of
+ * invitations.
  * @param {{ url: string, victim: Member, names: number, each: number }} options
  */
 export async function attack({ url, victim, names, each }) {

@@ -1,7 +1,7 @@
 // A member of a direct conversation does not sign the other's last post, and exports with the other's confirmation.
 //
-// An endpoint signs every valid post, so this takes the attacker's key from its store and writes the last lines as docs/evidence.md
-// describes them. The victim is a real endpoint.
+// An endpoint signs every valid post, so this takes the attacker's key from its store and writes the last lines as
+// docs/evidence.md describes them. The victim is a real endpoint.
 
 /** @import { Agent } from "../agents.mjs" */
 /** @import { GroupMessage } from "../messages.js" */

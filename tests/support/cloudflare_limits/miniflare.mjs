@@ -1,5 +1,6 @@
-// Importing this adds the probe to every Worker with our backend that Miniflare starts in this process. wrangler and Vite both use
-// Miniflare. It has no hook for that, so two of its statements are patched, and loading it fails if they have changed.
+// Importing this adds the probe to every Worker with our backend that Miniflare starts in this process. wrangler and
+// Vite both use Miniflare. It has no hook for that, so two of its statements are patched, and loading it fails if they
+// have changed.
 
 import Module from "node:module";
 import path from "node:path";
@@ -16,7 +17,8 @@ const PATCHES = /** @type {const} */ ([
 
 /**
  * @typedef {{ modules: { name: string }[], durableObjectNamespaces?: { className: string }[] }} Worker
- * @param {{ services: { name: string, worker?: Worker }[], sockets: object[], v8Flags: string[] }} config @param {number} pid
+ * @param {{ services: { name: string, worker?: Worker }[], sockets: object[], v8Flags: string[] }} config
+ * @param {number} pid
  */
 function withProbe(config, pid) {
   const classesOf = (/** @type {Worker | undefined} */ worker) =>

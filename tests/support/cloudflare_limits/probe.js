@@ -27,7 +27,10 @@ function peak(limit, count, event) {
   if (count > (report.peaks[limit]?.[0] ?? 0)) report.peaks[limit] = [Math.round(count), event?.name ?? "the isolate"];
 }
 
-/** Finds out which event uses the thread. No hook shows the end of a turn, so an event runs from each of its signs to the next sign or beat. */
+/**
+ * Finds out which event uses the thread. No hook shows the end of a turn, so an event runs from each of its signs to
+ * the next sign or beat.
+ */
 class Cpu {
   #event;
   #isRunning = false;
@@ -64,7 +67,10 @@ class Cpu {
     [this.#closed, this.#open] = [this.#open, new Map()];
   }
 
-  /** Divides the thread's new CPU time among the events before the last report. `threadMs` may be read late, so a rest waits for one report. */
+  /**
+   * Divides the thread's new CPU time among the events before the last report. `threadMs` may be read late, so a rest
+   * waits for one report.
+   */
   divide(threadMs) {
     const newMs = Math.max(0, threadMs - (this.#threadMs ?? threadMs));
     const clockMs = [...this.#closed.values()].reduce((sum, ms) => sum + ms, 0);
@@ -114,7 +120,10 @@ function begin(name, depth) {
   return event;
 }
 
-/** Stands for all events that the probe has lost track of. Its calls are too deep, so that no chain is cut short unnoticed. */
+/**
+ * Stands for all events that the probe has lost track of. Its calls are too deep, so that no chain is cut short
+ * unnoticed.
+ */
 const UNKNOWN = { name: "an unknown event", depth: 1_000, subrequests: 0, cpuMs: 0 };
 
 /** Counts a subrequest, and returns the depth of the invocation that it causes. */
@@ -129,7 +138,10 @@ const depthOf = (request) => Number(request.headers.get(DEPTH) ?? 1);
 
 const wrapped = new WeakSet();
 
-/** Replaces the method `name`, in the prototype that has it, with `around(original, ...arguments)`. Does nothing the second time. */
+/**
+ * Replaces the method `name`, in the prototype that has it, with `around(original, ...arguments)`. Does nothing the
+ * second time.
+ */
 function wrap(instance, name, around) {
   let owner = instance;
   while (owner && !Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner);
@@ -189,7 +201,10 @@ function countStatement(exec, statement, ...values) {
   return cursor;
 }
 
-/** Returns a class whose every call from the runtime begins an event. The object's calls of its own methods do not pass the proxy. */
+/**
+ * Returns a class whose every call from the runtime begins an event. The object's calls of its own methods do not pass
+ * the proxy.
+ */
 export function watchedObject(className, Base) {
   return class extends Base {
     constructor(ctx, env) {

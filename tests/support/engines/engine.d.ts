@@ -11,6 +11,8 @@ export interface Tab {
   evaluate<A, R>(run: (argument: A) => R, argument?: A): Promise<Awaited<R>>;
   reload(): Promise<unknown>;
   close(): Promise<unknown>;
-  /** Freezes or resumes the page, as a browser does with a tab in the background. Only Chromium has a command for that. */
+  /**
+   * Freezes or resumes the page, as a browser does with a tab in the background. Only Chromium has a command for that.
+   */
   setFrozen?(isFrozen: boolean): Promise<unknown>;
 }

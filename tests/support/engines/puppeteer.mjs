@@ -1,12 +1,16 @@
-// Starts Firefox and Chromium with Puppeteer. Playwright needs its own build of Firefox. In Chromium it keeps every page
-// visible, so that none can be frozen.
+// Starts Firefox and Chromium with Puppeteer. Playwright needs its own build of Firefox. In Chromium it keeps every
+// page visible, so that none can be frozen.
 
 /** @import { Engine } from "./engine.js" */
 import { createRequire } from "node:module";
 import { LAUNCH } from "../browser.mjs";
 import { SOON_MS } from "../until.mjs";
 
-/** @param {{ browser: "chrome" | "firefox", executablePath: string, args?: string[], extraPrefsFirefox?: object }} options @returns {Promise<Engine>} */
+/**
+ * @param {{ browser: "chrome" | "firefox", executablePath: string, args?: string[], extraPrefsFirefox?: object }}
+ *   options
+ * @returns {Promise<Engine>}
+ */
 async function start(options) {
   // Not imported, because types are checked before the packages of `tests/tools` are installed.
   const puppeteer = createRequire(import.meta.url)("puppeteer-core");

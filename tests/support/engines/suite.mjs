@@ -81,7 +81,8 @@ export function inEngine(start) {
   const close = (/** @type {Tab} */ tab) => tabs.delete(tab) && tab.close();
 
   /**
-   * Opens an agent as `window.endpoint`. Returns "open", or describes the error. The worker `"own"` is one that the app starts.
+   * Opens an agent as `window.endpoint`. Returns "open", or describes the error. The worker `"own"` is one that the app
+   * starts.
    * @param {Tab} tab @param {string} name @param {false | "shared" | "own"} [worker]
    */
   const tryOpen = (tab, name, worker) =>

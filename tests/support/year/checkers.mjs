@@ -1,5 +1,6 @@
 // @ts-nocheck
-// One checker for each invariant of the simulated year. Each gets the `World`, and returns a generator of the problems that it has now.
+// One checker for each invariant of the simulated year. Each gets the `World`, and returns a generator of the problems
+// that it has now.
 //
 // A promise about time holds `SOON` after the last thing that could delay it. So a checker can look at any moment.
 
@@ -13,7 +14,10 @@ export const QUIET_MS = 7 * DAY;
 /** `serve` promises to learn of a retirement within this time, if the Registry answers. */
 const RETIREMENT_MS = MINUTE;
 
-/** The shop's calls of its engine, for each conversation whose messages wait. Polling every five minutes would take far more. */
+/**
+ * The shop's calls of its engine, for each conversation whose messages wait. Polling every five minutes would take far
+ * more.
+ */
 const CALLS_A_DAY = 50;
 const TIMERS_MAX = 20;
 
@@ -37,7 +41,10 @@ function* dueForReply(world) {
   }
 }
 
-/** Yields the texts that do not follow the earlier ones of their series. A text is the name of a series, and a growing number. */
+/**
+ * Yields the texts that do not follow the earlier ones of their series. A text is the name of a series, and a growing
+ * number.
+ */
 function* outOfOrder(texts) {
   const last = new Map();
   for (const text of texts) {

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// Stands in for an engine's standings and storage quotas (decision 0024), which decide whether it reads a conversation. Start at `verdictOn`.
+// Stands in for an engine's standings and storage quotas (decision 0024), which decide whether it reads a conversation.
+// Start at `verdictOn`.
 //
 // As in `crates/conversation/src/engine/contacts/`, they hold for a party: a user with all her devices, or a program.
 
@@ -14,7 +15,10 @@ export class Contacts {
   /** When it last decided about all conversations. */
   changedAt = 0;
   #engine;
-  /** By party: the `bytes` of its certified posts, those that the owner has `agreed` to, and the day `since` which it is known. */
+  /**
+   * By party: the `bytes` of its certified posts, those that the owner has `agreed` to, and the day `since` which it is
+   * known.
+   */
   #usage = new Map();
   #isReviewDue = false;
 
@@ -30,7 +34,10 @@ export class Contacts {
     return standing;
   }
 
-  /** Whether a stranger or a blocked agent has begun the conversation, and the owner has neither accepted nor answered it. */
+  /**
+   * Whether a stranger or a blocked agent has begun the conversation, and the owner has neither accepted nor answered
+   * it.
+   */
   isFromStranger(side) {
     const isUnanswered = (side.phase === "invited" || side.phase === "stored") && !side.isAccepted;
     return isUnanswered && this.standingOf(side.topic.beginner.engine.address) !== "known";
@@ -46,7 +53,9 @@ export class Contacts {
     return mayStop && side.others.some((member) => this.standingOf(member) === "blocked");
   }
 
-  /** Returns the `verdict`, and with `used-up` the agent that it is `usedUpBy`. A quota is checked between two posts. */
+  /**
+   * Returns the `verdict`, and with `used-up` the agent that it is `usedUpBy`. A quota is checked between two posts.
+   */
   verdictOn(side) {
     if (this.blocks(side)) return { verdict: "blocked" };
     if (side.phase === "unknown" || side.isLocked) return { verdict: "read" };

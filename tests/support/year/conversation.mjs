@@ -1,8 +1,9 @@
 // @ts-nocheck
 // Stands in for a conversation of two or three members. Start at `Side.#sync`.
 //
-// A post can be read as soon as it is published (decision 0060). Posts are certified one at a time, and every member must sign and store
-// each. So a member that is away, or does not read, stops the conversation, and the others' posts pile up.
+// A post can be read as soon as it is published (decision 0060). Posts are certified one at a time, and every member
+// must sign and store each. So a member that is away, or does not read, stops the conversation, and the others' posts
+// pile up.
 
 import { readContent } from "../../../web-client/ts/rules/content/read.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
@@ -46,7 +47,9 @@ export class Topic {
 
 /** One member's part of a conversation. */
 class Side {
-  /** `unknown`; `invited` when it has read the invitation; `stored` when it has signed or written a post; `forgotten`. */
+  /**
+   * `unknown`; `invited` when it has read the invitation; `stored` when it has signed or written a post; `forgotten`.
+   */
   phase = "unknown";
   /** Whether the owner has accepted it, or posted to it. */
   isAccepted = false;
@@ -150,7 +153,10 @@ class Side {
     return { address: this.address, from: beginner.engine.address, members, isWaiting: this.verdict === "waits" };
   }
 
-  /** Reports the work in progress, as an engine does when it loads the conversation. It has not stored which members are full. */
+  /**
+   * Reports the work in progress, as an engine does when it loads the conversation. It has not stored which members are
+   * full.
+   */
   reportAll() {
     const { engine, address } = this;
     this.#fullMembers.clear();
@@ -172,7 +178,9 @@ class Side {
     });
   }
 
-  /** Publishes, reads, and takes this member's next steps. Returns whether the other members have something new to read. */
+  /**
+   * Publishes, reads, and takes this member's next steps. Returns whether the other members have something new to read.
+   */
   #sync() {
     const { topic } = this;
     let hasNews = topic.beginner === undefined && this.phase === "stored";

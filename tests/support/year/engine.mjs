@@ -171,7 +171,9 @@ export class Engine {
     return this.sideAt(address);
   }
 
-  /** Runs `store` when the conversation can take a post, in the order of the calls. A first post needs the deployment. */
+  /**
+   * Runs `store` when the conversation can take a post, in the order of the calls. A first post needs the deployment.
+   */
   whenReady(to, store) {
     const address = this.canonical(to);
     const queued = this.#queuedSends;

@@ -1,8 +1,8 @@
 // @ts-nocheck
 // What can happen in a year. To add an event, add an entry to `EVENTS`.
 //
-// An event names its device or process by a number, which `pick` applies to the candidates. With no candidate, it does nothing. So
-// every list of events is valid, also after fast-check has removed some.
+// An event names its device or process by a number, which `pick` applies to the candidates. With no candidate, it does
+// nothing. So every list of events is valid, also after fast-check has removed some.
 
 import * as fc from "fast-check";
 import { SOON } from "./checkers.mjs";
@@ -112,7 +112,10 @@ export async function disturbReplies(world, { user, which, obstacle, afterMs }) 
   return device;
 }
 
-/** The reply to a user finds no room, because she has left and the shop has filled their conversation. Resolves with her device. */
+/**
+ * The reply to a user finds no room, because she has left and the shop has filled their conversation. Resolves with her
+ * device.
+ */
 export async function holdReply(world, { user, which }) {
   const device = deviceOf(world, user, which);
   failHandler(world, user, 10 * SECOND);
@@ -181,7 +184,10 @@ export const EVENTS = {
 
   clearBrowser: [1, { which }, ({ devices }, { which }) => pick(devices, which)?.clear()],
 
-  /** They push the user's own tab out of the five active devices. Then the shop writes to her, and she writes from that tab. */
+  /**
+   * They push the user's own tab out of the five active devices. Then the shop writes to her, and she writes from that
+   * tab.
+   */
   privateWindows: [
     1,
     { user, which },

@@ -43,7 +43,10 @@ export function identityOf(label, user) {
   };
 }
 
-/** Makes this thread's Web Crypto deterministic. The real digest ends on another thread, at a time that no seed controls. */
+/**
+ * Makes this thread's Web Crypto deterministic. The real digest ends on another thread, at a time that no seed
+ * controls.
+ */
 export function seedCrypto(draw) {
   crypto.subtle.digest = async (_, bytes) => Uint8Array.from(hash("sha256", bytes, "buffer")).buffer;
   crypto.getRandomValues = (bytes) => {

@@ -1,7 +1,8 @@
 // @ts-nocheck
 // The checker of the marks on replies (decision 0090). It has the form of those in `checkers.mjs`.
 //
-// It ignores the lists in a context, and compares the posts above a reply with the rows on its author's page at the time.
+// It ignores the lists in a context, and compares the posts above a reply with the rows on its author's page at the
+// time.
 
 import { isCalledReplaced, nameOf } from "./page.mjs";
 import { describe, messagesOf, visitsOf } from "./talk_checkers.mjs";

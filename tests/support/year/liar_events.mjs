@@ -1,5 +1,6 @@
 // @ts-nocheck
-// A member who announces posts, waits for the replies, and then has other posts certified. The entries have the form of those in `events.mjs`.
+// A member who announces posts, waits for the replies, and then has other posts certified. The entries have the form of
+// those in `events.mjs`.
 
 import * as fc from "fast-check";
 import { withContext } from "../../../web-client/ts/rules/content/context.ts";
@@ -14,8 +15,9 @@ import { USERS } from "./world.mjs";
 const [ANN, BEN, CEM] = USERS;
 
 /**
- * Each gets the waiting posts from one of his on, and returns those to certify. The second is his too: the real engine stops waiting for
- * a post only when a later one of its author is certified. `forge` makes a post, with the given fields or new ones.
+ * Each gets the waiting posts from one of his on, and returns those to certify. The second is his too: the real engine
+ * stops waiting for a post only when a later one of its author is certified. `forge` makes a post, with the given
+ * fields or new ones.
  */
 const LIES = {
   replaces: ([{ postId }, ...rest], forge) => [forge({ postId }), ...rest],
@@ -137,8 +139,8 @@ export const LIAR_EVENTS = {
   ],
 
   /**
-   * He is honest, but it may not look so. She first writes before her rows have loaded, perhaps more than a page. The third member has
-   * not accepted him, and so has no room for the notice of a long post.
+   * He is honest, but it may not look so. She first writes before her rows have loaded, perhaps more than a page. The
+   * third member has not accepted him, and so has no room for the notice of a long post.
    */
   keepWord: [
     1,

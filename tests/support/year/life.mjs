@@ -58,9 +58,10 @@ function countsOf({ messages, limitsMet }) {
 const kindOf = ({ message }) => message.split(":")[0];
 
 /**
- * Lives a year, and returns the `error` if it has failed. Its `counts` have the number of the shop's `replies`, and the `limits` that it has met.
- * In every third year the shop is an `AgentObject`. With `only`, that one checker looks, and the shop is an object if the checker needs one.
- * With `explains`, fast-check shrinks a failing year, and `trace` has everything that happened in the shortest one that fails in the same way.
+ * Lives a year, and returns the `error` if it has failed. Its `counts` have the number of the shop's `replies`, and the
+ * `limits` that it has met. In every third year the shop is an `AgentObject`. With `only`, that one checker looks, and
+ * the shop is an object if the checker needs one. With `explains`, fast-check shrinks a failing year, and `trace` has
+ * everything that happened in the shortest one that fails in the same way.
  */
 export async function liveSeed(seed, { only, explains }) {
   const isObject = only === undefined ? seed % 3 === 0 : only in OBJECT_CHECKERS;

@@ -1,7 +1,8 @@
 // @ts-nocheck
-// The simulated year of an app (decision 0005). The real features run on stand-ins for the engine and the Registry, in virtual time.
-// Start at `events.mjs` and `checkers.mjs`. Conversations have `talk_events.mjs` and `talk_checkers.mjs`. A year whose shop is an
-// `AgentObject` also has `object_events.mjs` and `object_checkers.mjs`. A member who lies has `liar_events.mjs` and `liar_checkers.mjs`.
+// The simulated year of an app (decision 0005). The real features run on stand-ins for the engine and the Registry, in
+// virtual time. Start at `events.mjs` and `checkers.mjs`. Conversations have `talk_events.mjs` and `talk_checkers.mjs`.
+// A year whose shop is an `AgentObject` also has `object_events.mjs` and `object_checkers.mjs`. A member who lies has
+// `liar_events.mjs` and `liar_checkers.mjs`.
 //
 //   node tests/support/year/main.mjs 1 200              # these seeds, until one fails
 //   node tests/support/year/main.mjs 42 --explain       # everything that happened, after shrinking if the year fails

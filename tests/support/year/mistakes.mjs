@@ -1,5 +1,6 @@
 // @ts-nocheck
-// Planted mistakes, which show that the year's checkers can fail. Each changes the source of one module while Node loads it.
+// Planted mistakes, which show that the year's checkers can fail. Each changes the source of one module while Node
+// loads it.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -8,8 +9,8 @@ import { registerHooks } from "node:module";
 const ROOT = new URL("../../../", import.meta.url);
 
 /**
- * `foundBy` is the checker that must fail, and the others do not look. The search begins at `seed`, which has found the mistake before.
- * The text `right` must occur once in `file`, so update it when that line changes.
+ * `foundBy` is the checker that must fail, and the others do not look. The search begins at `seed`, which has found the
+ * mistake before. The text `right` must occur once in `file`, so update it when that line changes.
  */
 export const MISTAKES = {
   "full-values-refuse-a-lookup": {

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// Stands in for one instance of `AgentObject`, which needs Cloudflare's runtime. It runs the real parts, and never sleeps.
+// Stands in for one instance of `AgentObject`, which needs Cloudflare's runtime. It runs the real parts, and never
+// sleeps.
 
 import { eraseUser } from "../../../web-client/ts/cloudflare/erasure.ts";
 import { StoredLineage } from "../../../web-client/ts/cloudflare/lineage.ts";
@@ -37,7 +38,10 @@ export class SimulatedObject {
     return eraseUser(this.#storage, this.#opened, erasure);
   }
 
-  /** The simulated engine has its values outside the storage. Call this before a successor starts, which must delete them. Returns the database's name. */
+  /**
+   * The simulated engine has its values outside the storage. Call this before a successor starts, which must delete
+   * them. Returns the database's name.
+   */
   leaveStore(values) {
     ObjectDatabase.upgrade(
       this.#storage,

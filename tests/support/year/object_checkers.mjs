@@ -31,7 +31,9 @@ export const OBJECT_CHECKERS = {
   },
 };
 
-/** Yields each value, row and key of the object that has the id of an erased user, or the name of one of her devices. */
+/**
+ * Yields each value, row and key of the object that has the id of an erased user, or the name of one of her devices.
+ */
 function* tracesOf(world, { user }) {
   const { engine, storage } = world.shop;
   const id = user.slice("user:".length);

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// The operator of an `ObjectShop`, who runs `conclave operate erase-user`. The command ends before the next event begins.
+// The operator of an `ObjectShop`, who runs `conclave operate erase-user`. The command ends before the next event
+// begins.
 
 import { DAY, HOUR, SECOND } from "./scheduler.mjs";
 

@@ -1,12 +1,16 @@
 // @ts-nocheck
-// The conversations on one page: a list, and the views that its user has opened. It uses only the public API, and records what
-// `talk_checkers.mjs` reads. A view stays subscribed and is never loaded again, so an update that it misses stays missing.
+// The conversations on one page: a list, and the views that its user has opened. It uses only the public API, and
+// records what `talk_checkers.mjs` reads. A view stays subscribed and is never loaded again, so an update that it
+// misses stays missing.
 
 import * as app from "../../../web-client/ts/app.ts";
 import { FIRST_POST_MS } from "./engine.mjs";
 import { MINUTE } from "./scheduler.mjs";
 
-/** A view that waits for a device asks the Registry at least every hour. Its user leaves after this time, to keep a year short. */
+/**
+ * A view that waits for a device asks the Registry at least every hour. Its user leaves after this time, to keep a year
+ * short.
+ */
 const PATIENCE_MS = 3 * MINUTE;
 
 /** A few such posts use up a quota. */
@@ -28,7 +32,10 @@ function vanished(before, { rows, hasNewer }) {
 }
 
 export class Page {
-  /** By address: each open `view` with its `side` of the conversation, and when it was last `usedAt`. The user leaves one that waits. */
+  /**
+   * By address: each open `view` with its `side` of the conversation, and when it was last `usedAt`. The user leaves
+   * one that waits.
+   */
   visits = new Map();
   /** The list, once the user has looked at it, and `since` when. */
   list;

@@ -8,15 +8,21 @@ import { until } from "../until.mjs";
 
 const MAIN = fileURLToPath(new URL("main.mjs", import.meta.url));
 
-/** The last seed of the quick run. `agents/simulated_year` begins after it, because a whole run includes the quick one. */
+/**
+ * The last seed of the quick run. `agents/simulated_year` begins after it, because a whole run includes the quick one.
+ */
 export const QUICK_YEARS = 5;
 
-/** Runs its arguments, and kills them when its input ends. The signal that ends the tests does not reach a detached process. */
+/**
+ * Runs its arguments, and kills them when its input ends. The signal that ends the tests does not reach a detached
+ * process.
+ */
 const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@"`;
 
 /**
- * Lives the years of these seeds. Returns how many replies the shop has posted, and how many years met each limit. The first year that
- * fails makes it throw, with the program's report as the message. In the `background`, it runs at the lowest priority.
+ * Lives the years of these seeds. Returns how many replies the shop has posted, and how many years met each limit. The
+ * first year that fails makes it throw, with the program's report as the message. In the `background`, it runs at the
+ * lowest priority.
  * @param {number} first @param {number} last
  * @param {{ mistake?: string, background?: boolean, signal?: AbortSignal }} options
  * @returns {Promise<{ replies: number, limits: Record<string, number> }>}
@@ -31,8 +37,9 @@ export async function liveYears(first, last, { mistake, background, signal }) {
 }
 
 /**
- * Gives the lowest priority to a process that leads a session. Linux may share the cores between sessions before it looks at their
- * processes (autogroups, in `man 7 sched`), and each browser has a session of its own. So the session gets that priority too.
+ * Gives the lowest priority to a process that leads a session. Linux may share the cores between sessions before it
+ * looks at their processes (autogroups, in `man 7 sched`), and each browser has a session of its own. So the session
+ * gets that priority too.
  * @param {number} pid
  */
 async function lowerPriority(pid) {

@@ -40,7 +40,10 @@ export class Shop {
     return this.processes.filter(({ isRunning }) => isRunning);
   }
 
-  /** Whether a device's posts count. With `newDevices: "ask"`, that holds for those of the first lookup, and for the accepted ones. */
+  /**
+   * Whether a device's posts count. With `newDevices: "ask"`, that holds for those of the first lookup, and for the
+   * accepted ones.
+   */
   accepts({ user, address }) {
     const list = this.engine.database.peek(`users/list/${user.slice("user:".length)}`);
     const standing = list?.devices.find(({ agent }) => agent === address)?.standing;

@@ -1,7 +1,8 @@
 // @ts-nocheck
 // The checkers of what pages show of their conversations. They have the form of those in `checkers.mjs`.
 //
-// They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an update.
+// They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an
+// update.
 
 import { reportMessages } from "../../../web-client/ts/evidence/messages.ts";
 import { entryOf, readDescriptor } from "../../../web-client/ts/rules/evidence/certified.ts";
@@ -88,7 +89,10 @@ export const TALK_CHECKERS = {
     },
 };
 
-/** Whether the conversation itself, the own device or the deployment explains a refusal. Call it when the call has failed. */
+/**
+ * Whether the conversation itself, the own device or the deployment explains a refusal. Call it when the call has
+ * failed.
+ */
 export function isFair(world, { error, engine, side, parties, isFirst, calledAt }) {
   const { registry, limits } = world;
   const wasCutOff = engine.onlineSince > calledAt || world.recoveredAt(["registry"]) >= calledAt;
@@ -165,7 +169,10 @@ function reportOn(side) {
   return report.slice(0, side.certified);
 }
 
-/** The certified rows must come first, and be consecutive lines of the report. They begin at `from`, if that is given, and reach `to`. */
+/**
+ * The certified rows must come first, and be consecutive lines of the report. They begin at `from`, if that is given,
+ * and reach `to`.
+ */
 function* differences(side, rows, { from, to }) {
   const report = reportOn(side);
   const certified = rows.filter(({ status }) => status === "certified");

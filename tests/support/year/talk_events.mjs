@@ -29,7 +29,10 @@ async function write(world, device, parties, { count = 1, isLong } = {}) {
   await Promise.all(Array.from({ length: count }, () => page.write(address, { isLong })));
 }
 
-/** Opens a line of a device's list, and goes on with `next` when its rows are there. It prefers the lines that `isWanted` selects. */
+/**
+ * Opens a line of a device's list, and goes on with `next` when its rows are there. It prefers the lines that
+ * `isWanted` selects.
+ */
 async function openLine(world, device, number, isWanted, next) {
   const { page } = device;
   const lines = await page.showList();
@@ -70,7 +73,10 @@ export const TALK_EVENTS = {
     }),
   ],
 
-  /** Two people are at their desks, and their posts cross. In a long chat, one tab misses events. One may leave before the last post, and be retired then. */
+  /**
+   * Two people are at their desks, and their posts cross. In a long chat, one tab misses events. One may leave before
+   * the last post, and be retired then.
+   */
   chat: [
     2,
     {
@@ -153,7 +159,10 @@ export const TALK_EVENTS = {
     },
   ],
 
-  /** Mal fills her quota at a device, as a stranger or after an answer. Then its user writes to somebody else, and is written to. */
+  /**
+   * Mal fills her quota at a device, as a stranger or after an answer. Then its user writes to somebody else, and is
+   * written to.
+   */
   floodPerson: [
     2,
     { user, which, parties, isAnswered: fc.boolean() },

@@ -1,5 +1,6 @@
 // @ts-nocheck
-// Everything in one simulated year: the shop, its users' devices, the deployment, and the record that the checkers read.
+// Everything in one simulated year: the shop, its users' devices, the deployment, and the record that the checkers
+// read.
 
 import { QUIET_MS, SOON } from "./checkers.mjs";
 import { Device } from "./device.mjs";
@@ -34,9 +35,15 @@ export class World {
   reports = [];
   /** Each `Page` that may still be open. */
   pages = new Set();
-  /** The posts whose `send` in a view has resolved, with their `name`, their author's `side`, their `hash` and the time `at`. */
+  /**
+   * The posts whose `send` in a view has resolved, with their `name`, their author's `side`, their `hash` and the time
+   * `at`.
+   */
   posts = [];
-  /** By the name of a post: the `rows` that its author's view had when it was sent, and whether it `hasSeenChange` in one. */
+  /**
+   * By the name of a post: the `rows` that its author's view had when it was sent, and whether it `hasSeenChange` in
+   * one.
+   */
   shownRows = new Map();
   /** What pages have recorded, and no checker has seen yet. */
   readings = [];
@@ -63,7 +70,10 @@ export class World {
     this.checkers = (only ? [only] : Object.keys(checkers)).map((name) => ({ name, check: checkers[name](this) }));
   }
 
-  /** Lets time pass. The checkers look when the last event should have had its effect, before users leave their views, when all is quiet, and at the end. */
+  /**
+   * Lets time pass. The checkers look when the last event should have had its effect, before users leave their views,
+   * when all is quiet, and at the end.
+   */
   async pass(ms) {
     const start = this.time.now;
     for (const afterMs of [SOON + 1, 5 * SOON, QUIET_MS].filter((early) => 2 * early < ms).concat(ms)) {
@@ -98,7 +108,10 @@ export class World {
     return result;
   }
 
-  /** Records a fault that begins now. Its effects may last `recoveryMs` longer than the fault. Without `user`, it is the shop's. */
+  /**
+   * Records a fault that begins now. Its effects may last `recoveryMs` longer than the fault. Without `user`, it is the
+   * shop's.
+   */
   noteFault(kind, { user, ms, recoveryMs = 0 }) {
     this.#faults.push({ kind, user, until: this.time.now + ms + recoveryMs });
   }
@@ -107,7 +120,10 @@ export class World {
     if (!isFair(this, refusal)) this.unfairRefusals.push(refusal);
   }
 
-  /** What a member has marked in a conversation, by hash: `reading` from the call of `markRead`, and `read` when that has resolved. */
+  /**
+   * What a member has marked in a conversation, by hash: `reading` from the call of `markRead`, and `read` when that
+   * has resolved.
+   */
   readMarksOf(side) {
     if (!this.#readMarks.has(side)) this.#readMarks.set(side, new Map());
     return this.#readMarks.get(side);

@@ -1,6 +1,6 @@
 /**
- * Forges a post as a dishonest member would: with its own key, and without the client's engine, which cannot lie. The demo loads this
- * script at the first forgery. An app needs nothing in this folder.
+ * Forges a post as a dishonest member would: with its own key, and without the client's engine, which cannot lie. The
+ * demo loads this script at the first forgery. An app needs nothing in this folder.
  */
 import type { Address, AgentAddress, Endpoint } from "@conclave/client";
 import type { Backend } from "@conclave/client/backend";
@@ -21,7 +21,9 @@ export interface Lie {
   readonly text: string;
 }
 
-/** Publishes a proposal for the next post, correct in everything but the lie. Returns the backend's id of the envelope. */
+/**
+ * Publishes a proposal for the next post, correct in everything but the lie. Returns the backend's id of the envelope.
+ */
 export async function forge(
   backend: Backend,
   liar: Endpoint,

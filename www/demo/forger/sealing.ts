@@ -1,4 +1,6 @@
-/** The two layers of encryption around a forged post. Both must be right, or the members would never get to see the lie. */
+/**
+ * The two layers of encryption around a forged post. Both must be right, or the members would never get to see the lie.
+ */
 import { aeskw, gcm } from "@noble/ciphers/aes.js";
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { x25519 } from "@noble/curves/ed25519.js";
@@ -57,7 +59,10 @@ function pack(layer: Uint8Array, [member, ...inner]: readonly string[]): Uint8Ar
   return join(uint32(emptied.length).subarray(2), emptied, pack(fromBase64url(object[member]), inner));
 }
 
-/** Encrypts a proposal of up to 15 KiB as an envelope of the topic, in the format of `crates/conversation/src/binding/framing.rs`. */
+/**
+ * Encrypts a proposal of up to 15 KiB as an envelope of the topic, in the format of
+ * `crates/conversation/src/binding/framing.rs`.
+ */
 export function sealEnvelope(
   message: Uint8Array,
   actionHash: Uint8Array,

@@ -1,4 +1,6 @@
-/** Reads the liar's secrets from the liar's own store. The package has no API for that, so this imports its internals. */
+/**
+ * Reads the liar's secrets from the liar's own store. The package has no API for that, so this imports its internals.
+ */
 import type { Endpoint } from "@conclave/client";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { hkdf } from "@noble/hashes/hkdf.js";
@@ -10,7 +12,10 @@ import { browser } from "../../../web-client/ts/hosts/browser/browser.js";
 import { singleRow } from "../../../web-client/ts/hosts/rows.js";
 import { agree, keyInfo } from "./bytes.js";
 
-/** Returns the seed of the liar's key, and the secret of one of its conversations. `members` are in the membership's order. */
+/**
+ * Returns the seed of the liar's key, and the secret of one of its conversations. `members` are in the membership's
+ * order.
+ */
 export async function readSecrets(store: string, liar: Endpoint, conversationId: string, members: readonly Member[]) {
   const read = async (table: string, key: string, field: string): Promise<string> =>
     JSON.parse(new TextDecoder().decode((await singleRow(browser, store, table, [key]).read()) as Uint8Array))[field];

@@ -1,4 +1,7 @@
-/** Names the four members of this browser's playground. A registration is permanent and rate-limited, so the names are used again. */
+/**
+ * Names the four members of this browser's playground. A registration is permanent and rate-limited, so the names are
+ * used again.
+ */
 import type { AgentAddress, GroupAddress } from "@conclave/client";
 
 /** The registered names say who is no person, because other windows and exported files show only those. */

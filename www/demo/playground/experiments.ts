@@ -1,4 +1,7 @@
-/** The playground's controls, and the sentences that explain what the visitor sees. Every number comes from a member's endpoint. */
+/**
+ * The playground's controls, and the sentences that explain what the visitor sees. Every number comes from a member's
+ * endpoint.
+ */
 import { element, setAttribute, setText } from "../../shared/dom.js";
 import { action, section } from "../controls.js";
 import { showPane } from "../panes.js";
@@ -12,7 +15,9 @@ import { WRITTEN_UNSEEN } from "./scripts.js";
 export class Experiments {
   /** The members and the controls, for the side of the room. */
   readonly panel: readonly HTMLElement[];
-  /** Explains the running experiment and can end it. It stands above the field for a post, where a phone shows it too. */
+  /**
+   * Explains the running experiment and can end it. It stands above the field for a post, where a phone shows it too.
+   */
   readonly banner: HTMLElement;
   readonly slowMotion: HTMLElement;
   /** Adds a remark to the room's posts. */

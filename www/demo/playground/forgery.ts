@@ -18,7 +18,10 @@ const EXPLANATIONS = {
 /** Whom the forged message names as its signer. */
 export type Signer = keyof typeof EXPLANATIONS;
 
-/** A refusal can arrive before the response to the publish, so the latest ones are kept. So are cards that wait for a member. */
+/**
+ * A refusal can arrive before the response to the publish, so the latest ones are kept. So are cards that wait for a
+ * member.
+ */
 const KEPT_MAX = 64;
 
 export class Forgeries {

@@ -1,6 +1,6 @@
 /**
- * The playground: a room of four for a visitor who came alone. Each member is an ordinary endpoint with its own key, store and
- * connection, and they talk only through the server. Start at `Playground.open`.
+ * The playground: a room of four for a visitor who came alone. Each member is an ordinary endpoint with its own key,
+ * store and connection, and they talk only through the server. Start at `Playground.open`.
  */
 import { type Address, ConclaveError, Endpoint, type Message, type RefusalEvent, withContext } from "@conclave/client";
 
@@ -11,7 +11,10 @@ import { addressFor, drawCast, hasCast, nameFor, type Role, ROLES, roomAddress, 
 import { answer, FIRST_POST } from "./scripts.js";
 import type { Link } from "./worker.js";
 
-/** After these errors the stored names are of no use: the browser or the server has lost its data, or the agent has moved. */
+/**
+ * After these errors the stored names are of no use: the browser or the server has lost its data, or the agent has
+ * moved.
+ */
 const LOST_NAMES = ["name-taken", "registry-untrusted", "agent-lost", "moved"];
 
 /** How long to wait for the page before a reload to release the playground. */
@@ -31,7 +34,10 @@ export class Playground {
   readonly #worker = new Worker("/demo/playground/worker.js", { type: "module" });
   #isClosed = false;
 
-  /** Opens all four members, and closes them when the guest closes. With `mayRename`, draws new names if the old ones are lost. */
+  /**
+   * Opens all four members, and closes them when the guest closes. With `mayRename`, draws new names if the old ones
+   * are lost.
+   */
   static async open(mayRename: boolean): Promise<{ playground: Playground; guest: Endpoint }> {
     const release = await lock();
     const playground = new Playground();
@@ -83,7 +89,9 @@ export class Playground {
     this.onChange?.();
   }
 
-  /** Cuts everybody's link. Meanwhile one member comes online by another way, writes and leaves. Then the link is back. */
+  /**
+   * Cuts everybody's link. Meanwhile one member comes online by another way, writes and leaves. Then the link is back.
+   */
   async writeUnseen(role: Exclude<Role, "guest">, texts: readonly string[]): Promise<void> {
     this.setLink({ isCut: true });
     try {
@@ -160,7 +168,10 @@ export class Playground {
   }
 }
 
-/** Sends a scripted post, which answers the post with the hash `after`. A post that is recorded but must wait is no failure. */
+/**
+ * Sends a scripted post, which answers the post with the hash `after`. A post that is recorded but must wait is no
+ * failure.
+ */
 async function say(endpoint: Endpoint, address: Address, text: string, after: string | null): Promise<void> {
   const at = await endpoint.checkedNow();
   await endpoint.send(address, withContext(text, { at, after })).catch((failure: unknown) => {
@@ -173,8 +184,8 @@ async function roomAt(endpoint: Endpoint) {
 }
 
 /**
- * A frozen or cached page would keep its worker and its lock, and no other page could open the playground. `release` must free them
- * inside the event. The page loads again if it resumes. Returns a function that stops watching.
+ * A frozen or cached page would keep its worker and its lock, and no other page could open the playground. `release`
+ * must free them inside the event. The page loads again if it resumes. Returns a function that stops watching.
  */
 function onSuspend(release: () => void): () => void {
   const watching = new AbortController();

@@ -1,4 +1,7 @@
-/** Everything that Ada, Ben and Tally say. Ada and Ben have fixed lines. Tally computes its answers from its own copy of the history. */
+/**
+ * Everything that Ada, Ben and Tally say. Ada and Ben have fixed lines. Tally computes its answers from its own copy of
+ * the history.
+ */
 import { type Address, contentText, type Endpoint, type Message } from "@conclave/client";
 import { verify } from "@conclave/client/verify";
 

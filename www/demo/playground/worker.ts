@@ -1,6 +1,6 @@
 /**
- * Runs the playground's endpoints behind a network link that the page can slow down or cut. The endpoints know nothing of this: they
- * see late messages and failed connections.
+ * Runs the playground's endpoints behind a network link that the page can slow down or cut. The endpoints know nothing
+ * of this: they see late messages and failed connections.
  */
 import "@conclave/client/worker";
 
@@ -49,7 +49,10 @@ globalThis.WebSocket = class extends WebSocket {
     });
   }
 
-  /** Holds back an event from the network, and dispatches its copy later. The order stays the same when the speed changes. */
+  /**
+   * Holds back an event from the network, and dispatches its copy later. The order stays the same when the speed
+   * changes.
+   */
   #delay(event: Event, copy: Event, cut: AbortSignal): void {
     if (!event.isTrusted) return;
     event.stopImmediatePropagation();

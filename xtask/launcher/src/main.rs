@@ -1,6 +1,7 @@
 //! The program behind `cargo xtask`: compiles xtask, reports the progress, and runs it.
 //!
-//! xtask cannot print anything during the minute in which it is compiled. This crate has no dependencies, so it starts at once.
+//! xtask cannot print anything during the minute in which it is compiled. This crate has no dependencies, so
+//! it starts at once.
 
 #[cfg(unix)]
 mod unix;

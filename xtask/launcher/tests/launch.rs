@@ -1,4 +1,5 @@
-//! Runs the launcher in an empty folder, with `false` and `true` in place of cargo and `echo` in place of xtask.
+//! Runs the launcher in an empty folder, with `false` and `true` in place of cargo and `echo` in place of
+//! xtask.
 
 use std::{fs, io, os::unix::fs::PermissionsExt as _, path::Path, process::Command};
 

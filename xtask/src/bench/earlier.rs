@@ -1,7 +1,7 @@
 //! Builds the Worker and the client of an earlier commit, for `--against`.
 //!
-//! The steps of a build change over time, so the commit is exported and built by its own xtask. That takes minutes, so the
-//! builds stay in `target/against/COMMIT`.
+//! The steps of a build change over time, so the commit is exported and built by its own xtask. That takes
+//! minutes, so the builds stay in `target/against/COMMIT`.
 
 use std::{path::PathBuf, process::Command};
 
@@ -23,7 +23,8 @@ pub(super) struct EarlierBuild {
 }
 
 impl EarlierBuild {
-    /// Builds the commit that `revision` names, unless its builds are kept. Fails if git does not know it, or its build fails.
+    /// Builds the commit that `revision` names, unless its builds are kept. Fails if git does not know it, or
+    /// its build fails.
     pub(super) fn of(workspace: &Workspace, revision: &str) -> anyhow::Result<Self> {
         let commit = children::output(
             git(workspace)

@@ -35,7 +35,8 @@ pub(super) struct Budget {
     pub(super) is_exceeded: bool,
 }
 
-/// One benchmark result. Numbers stay as text, because the benchmark chooses their precision, and may give a range.
+/// One benchmark result. Numbers stay as text, because the benchmark chooses their precision, and may give a
+/// range.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Figure {
@@ -64,7 +65,8 @@ impl Figure {
             .map_err(|error| anyhow::anyhow!("cannot parse {line:?} as a figure: {error}"))
     }
 
-    /// Whether this result makes the command fail. A missed goal does not, because a slow machine can cause that.
+    /// Whether this result makes the command fail. A missed goal does not, because a slow machine can cause
+    /// that.
     pub(super) fn is_regression(&self) -> bool {
         self.is_slower || self.budget.as_ref().is_some_and(|budget| budget.is_exceeded)
     }

@@ -5,8 +5,8 @@
 //! - [`machine`]: describes the machine;
 //! - [`page`]: writes the tables of tests/bench/README.md.
 //!
-//! A benchmark *family* is a script in `tests/bench/`. It starts a deployment through xtask, as the tests do, and prints
-//! one JSON result per line.
+//! A benchmark *family* is a script in `tests/bench/`. It starts a deployment through xtask, as the tests do,
+//! and prints one JSON result per line.
 
 mod earlier;
 mod figure;
@@ -66,8 +66,8 @@ impl Family {
     }
 }
 
-/// Runs the requested families and returns whether no figure [is a regression](Figure::is_regression). Fails if a build,
-/// a benchmark or the page update fails.
+/// Runs the requested families and returns whether no figure [is a regression](Figure::is_regression). Fails
+/// if a build, a benchmark or the page update fails.
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
     let revision = arguments.against.as_deref();
     let earlier = revision
@@ -123,7 +123,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     Ok(regressions.is_empty())
 }
 
-/// Whether a run's table may replace the page's. With only some `parts`, the rows of the others would be lost.
+/// Whether a run's table may replace the page's. With only some `parts`, the rows of the others would be
+/// lost.
 fn is_whole_run(arguments: &BenchArguments, parts: Option<&str>) -> bool {
     !arguments.quick && parts.is_none()
 }

@@ -1,4 +1,5 @@
-//! Builds the npm package `@conclave/agent`. It contains the client, so its archive installs without a registry that has the client.
+//! Builds the npm package `@conclave/agent`. It contains the client, so its archive installs without a
+//! registry that has the client.
 //!
 //! The client is no declared dependency, not even a bundled one: Bun would ask the registry for it.
 
@@ -44,7 +45,8 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     stamp.keep()
 }
 
-/// Writes the client into `folder` as a few scripts. Loading each of its own would double the time a command takes to start.
+/// Writes the client into `folder` as a few scripts. Loading each of its own would double the time a command
+/// takes to start.
 fn bundle_client(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result<()> {
     let client = workspace.target().join(client::PACKAGE_FOLDER);
     let mut esbuild = tools.esbuild()?;

@@ -1,6 +1,7 @@
 //! Builds the npm package from the browser library's WebAssembly module, its glue and the TypeScript API.
 //!
-//! `target/client-package` contains the unpacked package, and `target/npm/*.tgz` the archive for `npm install`.
+//! `target/client-package` contains the unpacked package, and `target/npm/*.tgz` the archive for
+//! `npm install`.
 
 use std::path::PathBuf;
 
@@ -15,7 +16,8 @@ use crate::{children, folders::empty, progress, stamp::Stamp, tools::Tools, work
 /// The package's folder in `target`.
 pub(crate) const PACKAGE_FOLDER: &str = "client-package";
 
-/// The licence notices of the crates and the libraries in the package. `npm run notices` writes them into `web-client`.
+/// The licence notices of the crates and the libraries in the package. `npm run notices` writes them into
+/// `web-client`.
 pub(super) const NOTICES: &str = "THIRD_PARTY_NOTICES.txt";
 
 /// Where packed packages go, below the target folder.
@@ -24,11 +26,12 @@ const PACKED_FOLDER: &str = "npm";
 /// The glue's name: `NAME.js` and `NAME_bg.wasm`. The TypeScript sources import it by that name.
 const GLUE: &str = "conclave_web_client";
 
-/// The folder in `target` that caches the optimised module and its glue. They take minutes to build, so a TypeScript
-/// change must not rebuild them.
+/// The folder in `target` that caches the optimised module and its glue. They take minutes to build, so a
+/// TypeScript change must not rebuild them.
 const MODULE_FOLDER: &str = "client-module";
 
-/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they compress well (decision 0043).
+/// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they
+/// compress well (decision 0043).
 const COMPRESSIBLE: &[&str] = &[
     "--one-caller-inline-max-function-size=15",
     "--reorder-functions-by-name",
@@ -105,7 +108,8 @@ fn module_files() -> [String; 3] {
     [".js", ".d.ts", "_bg.wasm"].map(|ending| format!("{GLUE}{ending}"))
 }
 
-/// Compiles the library, and regenerates the glue and optimised module if the output changed. Returns their folder.
+/// Compiles the library, and regenerates the glue and optimised module if the output changed. Returns their
+/// folder.
 fn module(workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<PathBuf> {
     let compiled = WasmCrate::CLIENT.compile(workspace, options)?;
     let folder = workspace.target().join(MODULE_FOLDER);

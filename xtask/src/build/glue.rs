@@ -1,7 +1,8 @@
-//! Patches wasm-bindgen's JavaScript. The Worker's glue passes each new instance's exports to `guardExports` in edge/js/instance.js.
-//! The client's glue can run several instances.
+//! Patches wasm-bindgen's JavaScript. The Worker's glue passes each new instance's exports to `guardExports`
+//! in edge/js/instance.js. The client's glue can run several instances.
 //!
-//! wasm-bindgen has no hook for either. Its version is pinned, and the build fails if the generated code changes.
+//! wasm-bindgen has no hook for either. Its version is pinned, and the build fails if the generated code
+//! changes.
 
 use std::collections::HashSet;
 
@@ -19,7 +20,8 @@ const TAKES_EXPORTS: [(&str, &str); 2] = [
     ),
 ];
 
-/// Patches the glue to use the module `guard`, a path relative to the glue, also for `queueMicrotask`. Fails on unexpected glue code.
+/// Patches the glue to use the module `guard`, a path relative to the glue, also for `queueMicrotask`. Fails
+/// on unexpected glue code.
 pub(super) fn watch_instance(glue: &str, guard: &str) -> anyhow::Result<String> {
     let mut watched = format!("import {{ guardExports, queueMicrotask }} from \"{guard}\";\n{glue}");
     for (plain, guarded) in TAKES_EXPORTS {
@@ -35,8 +37,8 @@ pub(super) fn watch_instance(glue: &str, guard: &str) -> anyhow::Result<String> 
 
 /// Removes repeated modules from the glue's import object.
 ///
-/// wasm-bindgen writes one entry, such as `"./platform.js": import1,`, for each function that the WebAssembly module imports
-/// directly. Each entry is the whole JavaScript module, so the first is enough.
+/// wasm-bindgen writes one entry, such as `"./platform.js": import1,`, for each function that the WebAssembly
+/// module imports directly. Each entry is the whole JavaScript module, so the first is enough.
 pub(super) fn without_repeated_modules(glue: &str) -> String {
     let mut seen = HashSet::new();
     glue.split_inclusive('\n')
@@ -59,8 +61,8 @@ pub(super) fn factory_declaration(name: &str) -> String {
     )
 }
 
-/// Wraps the glue in the function `createGlue`, because it keeps its one instance in variables of the module. The module's other
-/// exports stay, and belong to the first call. Fails on unexpected glue code.
+/// Wraps the glue in the function `createGlue`, because it keeps its one instance in variables of the module.
+/// The module's other exports stay, and belong to the first call. Fails on unexpected glue code.
 pub(super) fn as_factory(glue: &str) -> anyhow::Result<String> {
     let Some(glue) = glue.trim_end().strip_suffix(INIT_EXPORTS) else {
         bail!("the wasm-bindgen glue does not end with `{INIT_EXPORTS}`: adapt xtask/src/build/glue.rs");

@@ -1,4 +1,5 @@
-//! Builds everything into `target/`, with tools from package registries. Start at [`parts()`]. Each part has a module.
+//! Builds everything into `target/`, with tools from package registries. Start at [`parts()`]. Each part has
+//! a module.
 //!
 //! A WebAssembly module takes these steps (docs/decisions/0001-worker-build.md):
 //!
@@ -27,5 +28,6 @@ pub(crate) use parts::{is_building, parts};
 /// Makes a cargo command reuse the macros that other commands in its profile compiled. See `xtask/features`.
 const COMMON_FEATURES: &str = "--package=xtask-features";
 
-/// Makes a cargo command compile the engine in a third of the time. Only runs of many seeds need it optimised.
+/// Makes a cargo command compile the engine in a third of the time. Only runs of many seeds need it
+/// optimised.
 pub(crate) const UNOPTIMISED_ENGINE: &str = "--config=profile.dev.package.conclave-conversation.opt-level=0";

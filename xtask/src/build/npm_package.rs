@@ -6,7 +6,8 @@ use fs_err as fs;
 
 use crate::{children, folders::empty, stamp, tools::Tools, workspace::Workspace};
 
-/// Compiles the project in the folder `source` into `package/dist`, and copies its manifest and texts to `package`.
+/// Compiles the project in the folder `source` into `package/dist`, and copies its manifest and texts to
+/// `package`.
 pub(super) fn compile(
     workspace: &Workspace,
     tools: &Tools,

@@ -1,4 +1,5 @@
-//! Builds the parts in dependency order. The site includes the client, and its API reference if that was built.
+//! Builds the parts in dependency order. The site includes the client, and its API reference if that was
+//! built.
 
 use super::{Options, agent, client, reference, site, store_suite, wasm, worker};
 use crate::{cli::Part, lock, progress, threads::side_by_side, tools::Tools, workspace::Workspace};
@@ -31,8 +32,8 @@ pub(crate) fn parts(
     Ok(())
 }
 
-/// Runs the `build` of the part `name`. A release build of the same sources is never replaced by a quick one: it is
-/// better, and it is ready.
+/// Runs the `build` of the part `name`. A release build of the same sources is never replaced by a quick one:
+/// it is better, and it is ready.
 fn keeping_release(
     workspace: &Workspace,
     name: &str,
@@ -63,7 +64,8 @@ fn build_client_parts(
         .any(wanted)
     {
         keeping_release(workspace, "client", options, |mut options| {
-            // Only a quick build shares its command with the Worker's. A release build never has the store suite.
+            // Only a quick build shares its command with the Worker's. A release build never has the store
+            // suite.
             options.test_build &= options.debug;
             client::build(workspace, tools, options)
         })?;

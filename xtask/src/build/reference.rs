@@ -1,4 +1,5 @@
-//! Generates the API reference of the client with TypeDoc into `target/reference`, which is served as `/reference/`.
+//! Generates the API reference of the client with TypeDoc into `target/reference`, which is served as
+//! `/reference/`.
 
 use crate::{children, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
@@ -16,7 +17,8 @@ const INPUTS: &[&str] = &[
     "package-lock.json",
 ];
 
-/// Generates the reference unless its inputs are unchanged. Build the client first: TypeDoc reads its module's declarations.
+/// Generates the reference unless its inputs are unchanged. Build the client first: TypeDoc reads its
+/// module's declarations.
 ///
 /// # Errors
 /// Fails if TypeDoc is missing, or reports an undocumented item or a broken link.

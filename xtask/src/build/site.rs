@@ -40,7 +40,8 @@ const INPUTS: &[&str] = &[
     "xtask/src/build/site.rs",
 ];
 
-/// Builds the site unless its inputs are unchanged. Build the client first. An error names the step that failed.
+/// Builds the site unless its inputs are unchanged. Build the client first. An error names the step that
+/// failed.
 pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let site = workspace.target().join(SITE_FOLDER);
     let stamp = Stamp::new(workspace, "site", &[SOURCES, INPUTS].concat(), &[])?;

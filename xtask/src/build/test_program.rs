@@ -4,11 +4,12 @@ use std::process::Command;
 
 use crate::{children, workspace::Workspace};
 
-/// With the whole workspace and any test target, cargo turns on the features that it turns on for the unit tests, and
-/// so reuses their build. `launch` is the smallest test target.
+/// With the whole workspace and any test target, cargo turns on the features that it turns on for the unit
+/// tests, and so reuses their build. `launch` is the smallest test target.
 pub(crate) const AS_FOR_UNIT_TESTS: [&str; 2] = ["--workspace", "--test=launch"];
 
-/// A cargo command for native tests and their programs. Commands share the workspace's crates only if all start here.
+/// A cargo command for native tests and their programs. Commands share the workspace's crates only if all
+/// start here.
 pub(crate) fn cargo(workspace: &Workspace) -> Command {
     let mut cargo = workspace.cargo();
     cargo.env(

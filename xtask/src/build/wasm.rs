@@ -16,8 +16,8 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The features `wasm-opt` may use: those rustc emits for [`WASM_TARGET`]. Listed singly, because `--all-features` writes
-/// modules that browsers refuse.
+/// The features `wasm-opt` may use: those rustc emits for [`WASM_TARGET`]. Listed singly, because
+/// `--all-features` writes modules that browsers refuse.
 const WASM_FEATURES: &[&str] = &[
     "--enable-bulk-memory",
     "--enable-bulk-memory-opt",
@@ -86,7 +86,8 @@ impl WasmCrate {
         if options.debug {
             return self.run_cargo(workspace, options);
         }
-        // Cargo keeps one module of a crate. It would link again at every change between the test build and the other.
+        // Cargo keeps one module of a crate. It would link again at every change between the test build and
+        // the other.
         let name = self.package.to_owned() + if options.test_build { "-test" } else { "" };
         let folder = workspace.target().join("modules");
         let kept = folder.join(format!("{name}.wasm"));
@@ -113,8 +114,9 @@ impl WasmCrate {
             COMMON_FEATURES,
         ]);
         let (folder, crates) = if options.debug {
-            // The profile `dev` shares macros and build scripts with the native builds. Both crates are named, because
-            // each alone turns on other features of their common dependencies, which cargo would compile again.
+            // The profile `dev` shares macros and build scripts with the native builds. Both crates are
+            // named, because each alone turns on other features of their common dependencies, which cargo
+            // would compile again.
             cargo.arg(UNOPTIMISED_ENGINE);
             ("debug", &[Self::WORKER, Self::CLIENT][..])
         } else {
@@ -147,14 +149,14 @@ impl WasmCrate {
 pub(crate) struct Bindings {
     /// The glue's name: `NAME.js`, `NAME.d.ts` and `NAME_bg.wasm`.
     pub(crate) name: &'static str,
-    /// Export `__wbg_reset_state`, which replaces the instance. Instances are numbered, so that objects from an old
-    /// instance cannot access a new one.
+    /// Export `__wbg_reset_state`, which replaces the instance. Instances are numbered, so that objects from
+    /// an old instance cannot access a new one.
     pub(crate) replaceable_instance: bool,
 }
 
 impl Bindings {
-    /// Empties `directory` and writes the glue and the processed module into it. The glue is an ES module that exports
-    /// `initSync({ module })`.
+    /// Empties `directory` and writes the glue and the processed module into it. The glue is an ES module
+    /// that exports `initSync({ module })`.
     ///
     /// # Errors
     /// Fails if the folder is not writable or the module was built with another version of wasm-bindgen.

@@ -94,8 +94,8 @@ fn assemble(compiled: &Path, scripts: &Path, parts: &Path) -> anyhow::Result<()>
     Ok(())
 }
 
-/// Bundles the entry point and its imports into one module. The WebAssembly stays a separate file, because a Worker may
-/// compile only uploaded modules.
+/// Bundles the entry point and its imports into one module. The WebAssembly stays a separate file, because a
+/// Worker may compile only uploaded modules.
 fn bundle(tools: &Tools, entry: &Path, output: &Path, readable: bool) -> anyhow::Result<()> {
     let mut esbuild = tools.esbuild()?;
     esbuild

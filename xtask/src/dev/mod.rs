@@ -1,6 +1,8 @@
-//! `cargo xtask dev`: builds the worker, the client and the site, and builds them again when a source changes.
+//! `cargo xtask dev`: builds the worker, the client and the site, and builds them again when a source
+//! changes.
 //!
-//! The server is the one of `conclave dev`. The header of `apps/cli/tools/serve.mjs` says how xtask talks to it.
+//! The server is the one of `conclave dev`. The header of `apps/cli/tools/serve.mjs` says how xtask talks to
+//! it.
 
 mod watch;
 
@@ -164,7 +166,8 @@ impl Session {
         gateway::for_dev(&self.workspace)
     }
 
-    /// For `--no-build`: waits if another process is making the first build. Builds the gateway only if there is none.
+    /// For `--no-build`: waits if another process is making the first build. Builds the gateway only if there
+    /// is none.
     fn find_build(&self) -> anyhow::Result<()> {
         let must_wait = || anyhow::Ok(!self.worker().exists() && build::is_building(&self.workspace)?);
         if must_wait()? {

@@ -93,7 +93,8 @@ pub(super) fn run(workspace: &Workspace, names: &[String]) -> anyhow::Result<boo
     find_each(workspace, &all, all.iter().filter(is_named).collect())
 }
 
-/// Runs the first few mutants of each simulation, and returns whether they were found. Fails if any patch does not apply.
+/// Runs the first few mutants of each simulation, and returns whether they were found. Fails if any patch
+/// does not apply.
 pub(crate) fn run_sample(workspace: &Workspace) -> anyhow::Result<bool> {
     let all = load(workspace)?;
     let is_simulated = |mutant: &&Mutant| matches!(mutant.finder, Finder::Simulation(_));
@@ -152,7 +153,8 @@ fn find_each(workspace: &Workspace, all: &[Mutant], chosen: Vec<&Mutant>) -> any
     Ok(found == chosen.len())
 }
 
-/// Builds the patched sandbox and runs `finder`. Returns the test, or the checker and seed, that found the bug.
+/// Builds the patched sandbox and runs `finder`. Returns the test, or the checker and seed, that found the
+/// bug.
 fn find(sandbox: &Sandbox, finder: &Finder, unpatched: &Path) -> anyhow::Result<String> {
     match finder {
         Finder::Test(arguments) => {

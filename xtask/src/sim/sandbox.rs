@@ -1,8 +1,9 @@
 //! A second workspace in `target/mutants`, in which crates can be patched and built.
 //!
-//! The crates to patch are copies. Everything else is a link into the checkout, and the build cache is shared, so
-//! cargo compiles only the copies and the crates that depend on them. The copies have a different version number. That
-//! changes the file names of all those artifacts, so a normal build can never pick one up.
+//! The crates to patch are copies. Everything else is a link into the checkout, and the build cache is
+//! shared, so cargo compiles only the copies and the crates that depend on them. The copies have a different
+//! version number. That changes the file names of all those artifacts, so a normal build can never pick one
+//! up.
 
 use std::{
     collections::BTreeSet,
@@ -22,7 +23,8 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Every mutant compiles some of these again, so they keep their incremental cache when the other crates have none.
+/// Every mutant compiles some of these again, so they keep their incremental cache when the other crates have
+/// none.
 const RECOMPILED: [&str; 3] = ["conclave-conversation", "conclave-topiclog", "conclave-sim"];
 
 const VERSION: &str = "\nversion.workspace = true";
@@ -94,7 +96,8 @@ fn mirror(from: &Path, to: &Path, copied: &[PathBuf]) -> std::io::Result<()> {
         return symlink(from, to);
     }
     if from.is_file() {
-        // `fs::copy` keeps the old time on some systems. Cargo would then reuse the last mutant of an earlier run.
+        // `fs::copy` keeps the old time on some systems. Cargo would then reuse the last mutant of an earlier
+        // run.
         return fs::write(to, fs::read(from)?);
     }
     fs::create_dir(to)?;

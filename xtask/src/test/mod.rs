@@ -42,7 +42,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
     let scale = Scale::from_environment()?;
     let mut files = plan.files(workspace)?;
     let summary = Summary::default();
-    // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested meanwhile.
+    // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested
+    // meanwhile.
     let ((), ready) = side_by_side(
         || test_crates(workspace, &plan, &summary),
         || {

@@ -20,7 +20,8 @@ const THOROUGH: &str = "thorough::";
 /// Names the file that the only ignored test needs (`crates/conversation/tests/values/public_records.rs`).
 const PUBLIC_RECORDS: &str = "CONCLAVE_PUBLIC_RECORDS";
 
-/// The quick run does not compile the tests of these packages, because each brings many crates that no other test needs.
+/// The quick run does not compile the tests of these packages, because each brings many crates that no other
+/// test needs.
 const NOT_QUICK: [&str; 6] = [
     // OpenMLS.
     "conclave-mls-oracle",
@@ -35,7 +36,8 @@ const NOT_QUICK: [&str; 6] = [
     "conclave-web-client",
 ];
 
-/// All commands of a run name the same packages, so that cargo picks the same features and compiles nothing twice.
+/// All commands of a run name the same packages, so that cargo picks the same features and compiles nothing
+/// twice.
 fn select_targets(cargo: &mut Command, plan: &Plan) {
     cargo.args(["--workspace", "--tests"]);
     if !plan.has_thorough_tests() {

@@ -129,8 +129,8 @@ impl Ready {
     }
 }
 
-/// Meets the needs of `plan` and its `files`, each as a step of `summary`. A failure stops only the layers that have that need.
-/// Returns nothing if there is no file, or if the build failed that all layers need.
+/// Meets the needs of `plan` and its `files`, each as a step of `summary`. A failure stops only the layers
+/// that have that need. Returns nothing if there is no file, or if the build failed that all layers need.
 pub(super) fn prepare(
     workspace: &Workspace,
     tools: &Tools,

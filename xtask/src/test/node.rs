@@ -21,8 +21,8 @@ use crate::{children, workspace::Workspace};
 /// How long one test may take before it counts as hung. The [`Scale`] multiplies this limit and the next two.
 const TEST_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// How long a file may go on without finishing a test. A failed test can leave a timer or a process behind, and its file then
-/// never ends. A limit on the whole file would also end a long one on a slow machine.
+/// How long a file may go on without finishing a test. A failed test can leave a timer or a process behind,
+/// and its file then never ends. A limit on the whole file would also end a long one on a slow machine.
 const STALL_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Both limits for a background file, which may have to wait until all others have ended.
@@ -31,8 +31,9 @@ const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3600);
 /// Each file may run a browser and a deployment, so memory limits how many cores the files use.
 const CORES_MAX: usize = 6;
 
-/// Most runtimes of a test live for seconds, and would spend a third of their time on optimising WebAssembly that they hardly
-/// run again. With these flags V8 optimises only the hottest functions. The benchmarks do not use them.
+/// Most runtimes of a test live for seconds, and would spend a third of their time on optimising WebAssembly
+/// that they hardly run again. With these flags V8 optimises only the hottest functions. The benchmarks do
+/// not use them.
 const WORKERD_V8_FLAGS: &str = "--wasm-tiering-budget=2000000000 --no-wasm-inlining";
 
 /// Runs `files`, starting those of each queue in order. Only tests whose name contains `filter` run.
@@ -107,7 +108,8 @@ fn run_file(
     };
     let [test_timeout, stall_timeout] = limits.map(|limit| scale.of(limit));
     let mut node = ready.node();
-    // The tests start hundreds of Node processes. With this cache, wrangler and Playwright load a third faster.
+    // The tests start hundreds of Node processes. With this cache, wrangler and Playwright load a third
+    // faster.
     node.env(
         "NODE_COMPILE_CACHE",
         workspace.target().join("node-compile-cache"),
@@ -120,8 +122,9 @@ fn run_file(
         .arg(format!("--test-reporter-destination={}", report.display()));
     if let Some(text) = filter {
         node.arg(format!("--test-name-pattern={}", literal_pattern(text)));
-        // If no test of a file matches, Node runs `after` without waiting for `before`, and nobody stops the deployment.
-        // Such a file cannot be skipped: many names are computed, so only running it shows whether one matches.
+        // If no test of a file matches, Node runs `after` without waiting for `before`, and nobody stops the
+        // deployment. Such a file cannot be skipped: many names are computed, so only running it shows
+        // whether one matches.
         node.arg("--test-force-exit");
     }
     node.arg(file.path());

@@ -70,8 +70,8 @@ impl Outcome {
         }
     }
 
-    /// Keeps the start of the list of failures that ends the `log` of Node's test runner. A runner that crashed or was killed
-    /// has printed no list, so then it keeps the log's last lines.
+    /// Keeps the start of the list of failures that ends the `log` of Node's test runner. A runner that
+    /// crashed or was killed has printed no list, so then it keeps the log's last lines.
     pub(super) fn explained_by(mut self, log: &str) -> Self {
         let list = log.split_once("failing tests:").map(|(_, list)| list);
         let lines = list.unwrap_or(log).lines();

@@ -8,8 +8,8 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The files of the quick run: the product's main paths in workerd, Chromium and Node. They must pass on quick builds,
-/// with the npm packages of the root alone.
+/// The files of the quick run: the product's main paths in workerd, Chromium and Node. They must pass on
+/// quick builds, with the npm packages of the root alone.
 const MAIN_PATHS: &[&str] = &[
     "platform/durability",
     "platform/transport",
@@ -24,7 +24,8 @@ const MAIN_PATHS: &[&str] = &[
     "agents/serve",
 ];
 
-/// The files of [`Queue::Waiting`]. Together they should take about as long as the busy queue, or a core is partly idle at the end.
+/// The files of [`Queue::Waiting`]. Together they should take about as long as the busy queue, or a core is
+/// partly idle at the end.
 const WAITING: &[&str] = &[
     "agents/agent_object",
     "agents/commands",
@@ -66,7 +67,8 @@ const WAITING: &[&str] = &[
 /// The files of [`Queue::Background`].
 const BACKGROUND: &[&str] = &["agents/planted_mistakes", "agents/simulated_year"];
 
-/// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
+/// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes
+/// release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
 const QUICK_LEAVES_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds the other crates, more seeds,\n\
@@ -94,7 +96,8 @@ pub(super) enum Queue {
     Busy,
     /// Long files that wait for timers, and use two thirds of a core or less. One runs for every two cores.
     Waiting,
-    /// Files that only compute, and wait for nothing with a deadline. Each must give its work the lowest priority.
+    /// Files that only compute, and wait for nothing with a deadline. Each must give its work the lowest
+    /// priority.
     Background,
 }
 
@@ -170,7 +173,8 @@ impl Plan {
         }
     }
 
-    /// The quick run must work with Rust and Node alone, so it drops its tests in a browser. Any other run keeps them, and fails.
+    /// The quick run must work with Rust and Node alone, so it drops its tests in a browser. Any other run
+    /// keeps them, and fails.
     pub(super) fn without_chromium(mut self) -> Self {
         if self.scope == Scope::Quick {
             self.layers.retain(|layer| *layer != Layer::Browser);

@@ -1,4 +1,5 @@
-//! Runs `npm test`, which is the layer of rules, and counts its tests. They run on the sources, and so wait for no build.
+//! Runs `npm test`, which is the layer of rules, and counts its tests. They run on the sources, and so wait
+//! for no build.
 
 use std::time::Duration;
 
@@ -10,7 +11,8 @@ use crate::{children, tools::Tools, workspace::Workspace};
 /// How long the command may print nothing before it counts as hung. It shares the cores with the builds.
 const STALL_TIMEOUT: Duration = Duration::from_secs(1800);
 
-/// Only tests whose name contains `filter` run. Prints the output at the end, so that it does not mix with that of the builds.
+/// Only tests whose name contains `filter` run. Prints the output at the end, so that it does not mix with
+/// that of the builds.
 pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) -> anyhow::Result<Outcome> {
     let reports = workspace.target().join("test-reports");
     fs::create_dir_all(&reports)?;

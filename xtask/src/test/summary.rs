@@ -26,7 +26,8 @@ struct Step {
 #[derive(Debug, Default)]
 pub(super) struct Summary {
     steps: Mutex<Vec<Step>>,
-    /// The steps and files that failed, each with its reasons. The end of a long log may be all that a reader gets.
+    /// The steps and files that failed, each with its reasons. The end of a long log may be all that a reader
+    /// gets.
     failures: Mutex<Vec<String>>,
 }
 

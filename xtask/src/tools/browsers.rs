@@ -69,12 +69,14 @@ impl Browser {
         }
     }
 
-    /// Whether the browser is there or can be installed. One that the user has named counts, so that a wrong path is an error.
+    /// Whether the browser is there or can be installed. One that the user has named counts, so that a wrong
+    /// path is an error.
     pub(crate) fn is_obtainable(self) -> bool {
         env::var_os(self.variable()).is_some() || self.find().is_some() || debian::can_install()
     }
 
-    /// Returns the program's path. Installs the browser first if it is missing and this process is root on Debian.
+    /// Returns the program's path. Installs the browser first if it is missing and this process is root on
+    /// Debian.
     ///
     /// # Errors
     /// Fails with installation instructions if the browser is missing and cannot be installed.

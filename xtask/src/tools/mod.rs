@@ -1,7 +1,7 @@
 //! Finds and installs the tools that builds and tests use. Start at `Tools::ready`.
 //!
-//! The root `package.json` and its lock file pin the npm packages; the constants here specify the rest. All tools come
-//! from package registries, because some machines can reach nothing else.
+//! The root `package.json` and its lock file pin the npm packages; the constants here specify the rest. All
+//! tools come from package registries, because some machines can reach nothing else.
 
 pub(crate) mod browsers;
 mod debian;
@@ -59,8 +59,8 @@ pub(crate) struct Tools {
 }
 
 impl Tools {
-    /// Installs the tools of the builds and of the quick tests; fast if none is missing. An error tells the user what to
-    /// install.
+    /// Installs the tools of the builds and of the quick tests; fast if none is missing. An error tells the
+    /// user what to install.
     pub(crate) fn ready(workspace: &Workspace) -> anyhow::Result<Self> {
         Self::with(workspace, Packages::Basic)
     }
@@ -81,8 +81,8 @@ impl Tools {
         })
     }
 
-    /// Installs the npm packages of a folder that has its own lock file; fast if they are there. `folder` is relative
-    /// to the root. Fails if npm does.
+    /// Installs the npm packages of a folder that has its own lock file; fast if they are there. `folder` is
+    /// relative to the root. Fails if npm does.
     pub(crate) fn install_apart(&self, workspace: &Workspace, folder: &str) -> anyhow::Result<()> {
         let _turn = lock::wait_for(workspace, "installation")?;
         npm::install_apart(workspace, folder, &self.node.path)

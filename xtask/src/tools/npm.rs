@@ -97,8 +97,8 @@ pub(super) fn install_apart(workspace: &Workspace, folder: &str, path: &OsStr) -
 
 /// Locates a binary in a platform-specific npm package, such as `SCOPE/linux-x64/bin/…`.
 ///
-/// If `scope` includes a name (`@cloudflare/workerd`), the platform is appended with a hyphen. `x64` is the publisher's
-/// name for x86-64.
+/// If `scope` includes a name (`@cloudflare/workerd`), the platform is appended with a hyphen. `x64` is the
+/// publisher's name for x86-64.
 pub(super) fn platform_binary(root: &Path, scope: &str, x64: &str, program: &str) -> anyhow::Result<PathBuf> {
     let system = match std::env::consts::OS {
         "macos" => "darwin",
@@ -153,7 +153,8 @@ mod tests {
     use super::package_json;
     use crate::workspace::Workspace;
 
-    /// Whether the package at `place` can resolve `name`. Like Node, searches its own folder and then each parent.
+    /// Whether the package at `place` can resolve `name`. Like Node, searches its own folder and then each
+    /// parent.
     fn resolves(packages: &Map<String, Value>, place: &str, name: &str) -> bool {
         let mut folder = place;
         loop {

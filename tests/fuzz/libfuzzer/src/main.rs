@@ -1,6 +1,6 @@
 #![no_main]
-//! Runs one target of `conclave-fuzz` under libFuzzer. `CONCLAVE_FUZZ_TARGET` names it, because libFuzzer owns the
-//! command line.
+//! Runs one target of `conclave-fuzz` under libFuzzer. `CONCLAVE_FUZZ_TARGET` names it, because libFuzzer
+//! owns the command line.
 
 use std::sync::LazyLock;
 

@@ -1,4 +1,5 @@
-//! Fuzzes authentication (headers, subprotocols, tokens, key sets) and the caller's trace id, which reaches the logs.
+//! Fuzzes authentication (headers, subprotocols, tokens, key sets) and the caller's trace id, which reaches
+//! the logs.
 
 use conclave_credentials::algorithm::Algorithm;
 use conclave_credentials::{

@@ -1,4 +1,5 @@
-//! Fuzzes the reader of unary gRPC-Web request bodies, in both encodings, whole and in chunks. Also fuzzes head frames.
+//! Fuzzes the reader of unary gRPC-Web request bodies, in both encodings, whole and in chunks. Also fuzzes
+//! head frames.
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Encoding, head_frame::CallHead, server::UnaryRequest};

@@ -17,8 +17,8 @@ pub fn run(data: &[u8]) {
     verifies_once_signed(data);
 }
 
-/// Signs an opened invitation, as any stranger could, so that its cards are read. Checks that a verified membership is
-/// the one that the invitation names, and returns whether there is one.
+/// Signs an opened invitation, as any stranger could, so that its cards are read. Checks that a verified
+/// membership is the one that the invitation names, and returns whether there is one.
 pub fn verifies_once_signed(data: &[u8]) -> bool {
     let Ok(mut invitation) = Invitation::parse(data) else {
         return false;

@@ -12,8 +12,8 @@ pub static GROUP: LazyLock<Conversation> = LazyLock::new(|| Conversation::new(4)
 /// The topic and keys of [`GROUP`].
 pub static KEYS: LazyLock<TopicKeys> = LazyLock::new(|| GROUP.keys());
 
-/// Reads the input as a frame, and also as content, because no fuzzer gets past the cipher. Checks that whatever
-/// decodes also encodes to the same bytes.
+/// Reads the input as a frame, and also as content, because no fuzzer gets past the cipher. Checks that
+/// whatever decodes also encodes to the same bytes.
 pub fn run(data: &[u8]) {
     if let Ok(content) = KEYS.open(data) {
         assert_eq!(KEYS.open(&KEYS.seal(Epoch::NONE, &content)), Ok(content));

@@ -5,8 +5,8 @@ use conclave_envelope::{Editions, Limits, Unchecked, request::AdmittedPublish};
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
 use prost::Message as _;
 
-/// Checks that the bytes to be stored are unchanged by decoding and encoding them again, and that serving the newest
-/// edition changes nothing for a request that the contract's edition accepts.
+/// Checks that the bytes to be stored are unchanged by decoding and encoding them again, and that serving the
+/// newest edition changes nothing for a request that the contract's edition accepts.
 pub fn run(data: &[u8]) {
     let decode = |editions| {
         AdmittedPublish::decode(

@@ -10,7 +10,8 @@ use conclave_crypto::{WIRE_VERSION, randomness::SeededRandomness};
 
 use super::outer_message::GROUP;
 
-/// Reads the input as a summary. Checks that it never opens without a signature, and that it opens to its plaintext with one.
+/// Reads the input as a summary. Checks that it never opens without a signature, and that it opens to its
+/// plaintext with one.
 pub fn run(summary: &[u8]) {
     let membership = &GROUP.membership;
     let sender = GROUP.agent(1);

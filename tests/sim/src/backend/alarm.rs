@@ -1,4 +1,5 @@
-//! Simulates an object's alarm. It becomes durable with the surrounding writes, and is retried a few times if it fails.
+//! Simulates an object's alarm. It becomes durable with the surrounding writes, and is retried a few times if
+//! it fails.
 
 use std::rc::Rc;
 

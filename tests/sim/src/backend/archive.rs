@@ -1,6 +1,8 @@
-//! Makes bodies move while the clients work, and checks that the archive ends with exactly the bytes that it needs.
+//! Makes bodies move while the clients work, and checks that the archive ends with exactly the bytes that it
+//! needs.
 //!
-//! The usual checkers notice a lost or wrong body. No client can notice a forgotten one, so this check reads the disks.
+//! The usual checkers notice a lost or wrong body. No client can notice a forgotten one, so this check reads
+//! the disks.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -75,7 +77,8 @@ pub(super) async fn come_to_rest(client: &Client) {
     client.history.borrow_mut().unended.extend(flaws(&client.world));
 }
 
-/// Describes how the archive differs from one at rest, in which every body has moved and no other byte is stored.
+/// Describes how the archive differs from one at rest, in which every body has moved and no other byte is
+/// stored.
 pub(super) fn flaws(world: &World) -> Vec<String> {
     let waiting = format!(
         "SELECT seq FROM envelope JOIN topic ON id = topic_id WHERE length(body) >= {} AND substr(topic, 1, 1) != x'02' \

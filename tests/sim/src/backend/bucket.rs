@@ -1,4 +1,5 @@
-//! Simulates the deployment's bucket. A request to it can be lost, late or repeated, like a call to an object.
+//! Simulates the deployment's bucket. A request to it can be lost, late or repeated, like a call to an
+//! object.
 
 use std::{
     cell::{Cell, RefCell},

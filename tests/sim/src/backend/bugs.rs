@@ -1,7 +1,7 @@
 //! Bugs that the simulation plants outside the production code, to prove that the checkers find them.
 //!
-//! Each one breaks a guarantee of the platform or changes a message between the parts. Bugs inside `topiclog` are the
-//! patches in `mutants/backend`.
+//! Each one breaks a guarantee of the platform or changes a message between the parts. Bugs inside `topiclog`
+//! are the patches in `mutants/backend`.
 
 /// A planted bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]

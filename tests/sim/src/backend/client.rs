@@ -1,8 +1,8 @@
 //! A simulated client that follows the contract.
 //!
-//! It retries the same bytes, through any Worker, after UNAVAILABLE and DEADLINE_EXCEEDED. It never retries after
-//! INVALID_ARGUMENT, OUT_OF_RANGE or UNIMPLEMENTED (API-224, API-284). After OUT_OF_RANGE it reads the topics
-//! (API-290).
+//! It retries the same bytes, through any Worker, after UNAVAILABLE and DEADLINE_EXCEEDED. It never retries
+//! after INVALID_ARGUMENT, OUT_OF_RANGE or UNIMPLEMENTED (API-224, API-284). After OUT_OF_RANGE it reads the
+//! topics (API-290).
 
 use std::{cell::RefCell, pin::pin, rc::Rc};
 
@@ -296,7 +296,8 @@ fn to_topic(topic: &Bytes) -> Topic {
     Topic { topic: topic.clone() }
 }
 
-/// Returns a stored envelope's metadata. Clears the hash if the body does not match it, so that checkers notice.
+/// Returns a stored envelope's metadata. Clears the hash if the body does not match it, so that checkers
+/// notice.
 pub(super) fn meta_of(stored: &ServerEnvelope) -> EnvelopeMeta {
     let mut meta = stored.meta.clone().unwrap_or_default();
     let body = stored.envelope.as_ref().map(hash_of).unwrap_or_default();

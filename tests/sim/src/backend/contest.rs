@@ -1,8 +1,8 @@
 //! Clients that compete for the next position on an identity topic, and for handles.
 //!
-//! They call the shards directly, as `Backend` does after validating an identity update: read the topic, require that
-//! its head is unchanged, and claim the update's handle (API-232, API-234, API-296). The history records each call as a
-//! publish.
+//! They call the shards directly, as `Backend` does after validating an identity update: read the topic,
+//! require that its head is unchanged, and claim the update's handle (API-232, API-234, API-296). The history
+//! records each call as a publish.
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;

@@ -1,4 +1,5 @@
-//! Simulates a Worker, the platform of the stateless `Backend`. It may crash at any time and lose all running work.
+//! Simulates a Worker, the platform of the stateless `Backend`. It may crash at any time and lose all running
+//! work.
 
 use std::{
     cell::{Cell, RefCell},
@@ -59,7 +60,8 @@ fn start(world: &Rc<World>, clock_offset_ns: &Rc<Cell<i64>>) -> (CancellationTok
     let worker = Worker::new(world, Rc::clone(clock_offset_ns));
     let cancellation = worker.cancellation.clone();
     let mut configuration = world.configuration();
-    // Many Workers guess the shard count wrong. Not with a planted bug, which may rewrite requests without their count.
+    // Many Workers guess the shard count wrong. Not with a planted bug, which may rewrite requests without
+    // their count.
     if world.bug.is_none() && world.random.chance(500) {
         Rc::make_mut(&mut configuration).shard_count = [1, 2, 3, 16, 32][world.random.below(5)];
     }

@@ -1,5 +1,5 @@
-//! Builds well-formed envelopes for clients to publish: group messages, commits, welcomes, commit-log entries and
-//! identity updates, of both editions. The simulation does not validate identity updates.
+//! Builds well-formed envelopes for clients to publish: group messages, commits, welcomes, commit-log entries
+//! and identity updates, of both editions. The simulation does not validate identity updates.
 
 use bytes::Bytes;
 use conclave_proto::xmtp::{

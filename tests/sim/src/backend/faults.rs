@@ -28,8 +28,8 @@ pub enum Fault {
     Edge,
     /// Streams break, and messages on them are lost, repeated or overtaken.
     Stream,
-    /// Crashes at critical moments: a coordinator just after it sends a decision, which is then blocked for a while, or
-    /// the Sequencer just after it allocates ids.
+    /// Crashes at critical moments: a coordinator just after it sends a decision, which is then blocked for a
+    /// while, or the Sequencer just after it allocates ids.
     Ambush,
 }
 

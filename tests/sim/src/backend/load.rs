@@ -1,7 +1,9 @@
-//! Shows what a publish waits for when many shards share one Sequencer (decision 0004). Start at [`Load::run`].
+//! Shows what a publish waits for when many shards share one Sequencer (decision 0004). Start at
+//! [`Load::run`].
 //!
-//! The real Worker, shards and Sequencer run in virtual time, without faults. Calls arrive as a Poisson process, whether or
-//! not the earlier ones are answered. Only the network, the disks and the Sequencer take time.
+//! The real Worker, shards and Sequencer run in virtual time, without faults. Calls arrive as a Poisson
+//! process, whether or not the earlier ones are answered. Only the network, the disks and the Sequencer take
+//! time.
 
 use std::{
     cell::RefCell,
@@ -161,7 +163,8 @@ impl Traffic {
         }
     }
 
-    /// Publishes to a random topic. The publishes of a real post share their topic, so they share batches more often.
+    /// Publishes to a random topic. The publishes of a real post share their topic, so they share batches
+    /// more often.
     async fn publish(&self) {
         let mut group = [0; 16];
         self.world.random.fill(&mut group);

@@ -1,5 +1,5 @@
-//! Simulates a Durable Object: its disk, its streams and its runs. At most one run is current. A replaced run may still
-//! finish its work, but its writes never become durable.
+//! Simulates a Durable Object: its disk, its streams and its runs. At most one run is current. A replaced run
+//! may still finish its work, but its writes never become durable.
 
 use std::{
     cell::{Cell, RefCell},
@@ -100,7 +100,8 @@ impl Object {
         });
     }
 
-    /// Wraps a run's work so that the object may crash at each await. The result is `None` if the run ends first.
+    /// Wraps a run's work so that the object may crash at each await. The result is `None` if the run ends
+    /// first.
     pub(super) fn guard<T: 'static>(
         self: &Rc<Self>,
         world: &Rc<World>,
@@ -209,8 +210,8 @@ impl Object {
         run
     }
 
-    /// Crashes the object, which loses its memory and its non-durable writes. Its streams close, but may survive if no
-    /// request was running (docs/decisions/0001-worker-build.md).
+    /// Crashes the object, which loses its memory and its non-durable writes. Its streams close, but may
+    /// survive if no request was running (docs/decisions/0001-worker-build.md).
     pub(super) fn break_down(self: &Rc<Self>, world: &Rc<World>) {
         let Some(run) = self.run.borrow_mut().take() else {
             return;

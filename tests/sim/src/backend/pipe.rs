@@ -1,4 +1,5 @@
-//! Simulates a message stream between a Worker's session and a shard. Without faults, both directions are ordered.
+//! Simulates a message stream between a Worker's session and a shard. Without faults, both directions are
+//! ordered.
 
 use std::{
     cell::{Cell, RefCell},
@@ -47,8 +48,8 @@ impl Pipe {
         let overtaken = self.overtaken.borrow_mut().take();
         let fate = if world.strikes(Fault::Stream) {
             match world.random.below(8) {
-                // A socket is reliable until it breaks. Only pushes are dropped, repeated or reordered, because a
-                // session must treat them as hints (docs/decisions/0012-streams-on-the-wire.md).
+                // A socket is reliable until it breaks. Only pushes are dropped, repeated or reordered,
+                // because a session must treat them as hints (docs/decisions/0012-streams-on-the-wire.md).
                 0 => {
                     self.close();
                     return;

@@ -1,9 +1,11 @@
 //! The workload for push, and its checks. Start at `run`.
 //!
-//! Clients publish all the time, while each subscriber follows one of three stories. In the end, every envelope that was
-//! stored after a subscription must have had an attempt, and no other may have had one (PUSH-257).
+//! Clients publish all the time, while each subscriber follows one of three stories. In the end, every
+//! envelope that was stored after a subscription must have had an attempt, and no other may have had one
+//! (PUSH-257).
 //!
-//! A lost or repeated call can arrive late. So a subscriber waits `QUIET_MS` before a request that undoes an earlier one.
+//! A lost or repeated call can arrive late. So a subscriber waits `QUIET_MS` before a request that undoes an
+//! earlier one.
 
 use std::{
     cell::{Cell, RefCell},
@@ -208,7 +210,8 @@ async fn log_of(client: &Client, destination: Destination) -> Vec<EnvelopeMeta> 
     client.read_to_end(vec![(destination.topic(), 0)], 100).await
 }
 
-/// Publishes in both halves of the seed. It never retries, because a retry would wake a shard that has crashed.
+/// Publishes in both halves of the seed. It never retries, because a retry would wake a shard that has
+/// crashed.
 async fn publish(client: &Client, plan: &Plan) {
     let world = &client.world;
     for pause_ms in [0, QUIET_MS - 15_000] {

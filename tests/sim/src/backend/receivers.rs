@@ -1,4 +1,5 @@
-//! Simulates the servers that push notifications go to. It records every request, and answers as it was told to.
+//! Simulates the servers that push notifications go to. It records every request, and answers as it was told
+//! to.
 
 use std::{cell::RefCell, collections::BTreeMap, pin::pin, rc::Rc};
 

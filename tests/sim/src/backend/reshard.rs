@@ -1,5 +1,6 @@
-//! An operator who reshards twice while the clients work, and sometimes gives up or runs the command in two places. In half of the
-//! reshards, the command is not run again once the pause has begun, unless the deployment gives up.
+//! An operator who reshards twice while the clients work, and sometimes gives up or runs the command in two
+//! places. In half of the reshards, the command is not run again once the pause has begun, unless the
+//! deployment gives up.
 //!
 //! The usual checkers notice a lost, repeated or reordered envelope, and [`shares`] checks the disks.
 
@@ -26,7 +27,8 @@ pub(super) const PAGE_ROWS: [u32; 4] = [5, 10, 20, 50];
 /// The most operations of each client that accompanies a reshard.
 const OPERATIONS_MAX: usize = 60;
 
-/// Runs until both reshards are done. The other clients may have finished by then, so two more write during each.
+/// Runs until both reshards are done. The other clients may have finished by then, so two more write during
+/// each.
 pub(super) async fn run(client: Client, plan: Rc<Plan>) {
     let world = &client.world;
     let mut count = world.configuration().shard_count;
@@ -57,7 +59,8 @@ pub(super) async fn run(client: Client, plan: Rc<Plan>) {
         .extend(shares::flaws(world, count));
 }
 
-/// Makes rows vanish, and return under new ids. It has its own topics and history, because the checkers expect whole logs.
+/// Makes rows vanish, and return under new ids. It has its own topics and history, because the checkers
+/// expect whole logs.
 async fn delete_and_publish_again(client: &Client, is_done: &Cell<bool>) {
     let client = Client {
         history: Rc::default(),

@@ -1,5 +1,6 @@
-//! Spreads the faults over a reshard. It needs hundreds of calls in a row, so under steady faults it would only switch once they
-//! have stopped. Instead, a failed command may bring a calm spell, and a freeze usually ends that.
+//! Spreads the faults over a reshard. It needs hundreds of calls in a row, so under steady faults it would
+//! only switch once they have stopped. Instead, a failed command may bring a calm spell, and a freeze usually
+//! ends that.
 
 use std::{
     cell::{Cell, RefCell},

@@ -1,4 +1,5 @@
-//! The faults that a scripted test has ordered. The platform looks here wherever a simulation would draw a fault.
+//! The faults that a scripted test has ordered. The platform looks here wherever a simulation would draw a
+//! fault.
 
 use std::{
     cell::{Cell, RefCell},

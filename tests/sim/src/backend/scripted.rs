@@ -1,7 +1,7 @@
 //! Lets a test drive the simulated platform step by step. Start with [`Deployment`].
 //!
-//! Only the faults that the test orders happen, and the clock moves only when the test moves it. The seed still decides
-//! the order in which tasks run.
+//! Only the faults that the test orders happen, and the clock moves only when the test moves it. The seed
+//! still decides the order in which tasks run.
 
 use std::{cell::Cell, future::Future, rc::Rc};
 

@@ -1,5 +1,5 @@
-//! Checks that a reshard gives each shard exactly its share of the rows. Many a wrong row is one that no client can notice, so these
-//! checks read the disks.
+//! Checks that a reshard gives each shard exactly its share of the rows. Many a wrong row is one that no
+//! client can notice, so these checks read the disks.
 
 use conclave_sql::Row;
 use conclave_topiclog::{platform::ObjectName, routing::Routing};

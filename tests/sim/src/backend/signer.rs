@@ -1,5 +1,5 @@
-//! Signs envelopes of the newest edition. It shares no code with the backend's verifier, so that a mistake cannot hide in
-//! both.
+//! Signs envelopes of the newest edition. It shares no code with the backend's verifier, so that a mistake
+//! cannot hide in both.
 
 use bytes::Bytes;
 use conclave_proto::xmtp::backend::v1::{GroupMessage, SealedCommitLogEntry};

@@ -49,8 +49,8 @@ pub(super) const QUIET_MS: u64 = 90_000;
 const SHORT_RESPONSE_BYTES: u64 = 2_000;
 const TOO_MANY_ENVELOPES: usize = 30;
 
-/// Settings of the streams workload: the keepalive interval, the Pong timeout, and a small output buffer for some
-/// seeds.
+/// Settings of the streams workload: the keepalive interval, the Pong timeout, and a small output buffer for
+/// some seeds.
 const KEEPALIVE_INTERVAL_MS: u32 = 300;
 const MAX_PONG_WAIT_MS: u32 = 5_000;
 const SHORT_OUTPUT_BYTES: usize = 4_000;
@@ -290,7 +290,8 @@ impl Scenario {
         self.history.borrow_mut().unended.push(text);
     }
 
-    /// Checks that, without faults, topics accept publishes, the boundary reaches the last id, and streams catch up.
+    /// Checks that, without faults, topics accept publishes, the boundary reaches the last id, and streams
+    /// catch up.
     fn conclude(&self, index: usize) {
         let moves_bodies = self.moves_bodies;
         let is_over = Rc::new(Cell::new(false));
@@ -300,7 +301,8 @@ impl Scenario {
         self.world.executor.spawn(async move {
             // Let all messages in flight arrive.
             client.world.sleep_ms(QUIET_MS).await;
-            // Only a lost push may need a later publish to repair it. Otherwise, streams must be complete now.
+            // Only a lost push may need a later publish to repair it. Otherwise, streams must be complete
+            // now.
             if !client.world.may_have(Fault::Stream) {
                 read_logs(&client, &plan).await;
                 let late = late_streams(&client.history.borrow());

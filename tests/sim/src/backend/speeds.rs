@@ -1,5 +1,6 @@
-//! The speeds of the platform in a [load run](super::load). Without them, an object serves any number of calls at once, and a
-//! disk sometimes stalls for a second. That suits a search for bugs, but says nothing about waiting times.
+//! The speeds of the platform in a [load run](super::load). Without them, an object serves any number of
+//! calls at once, and a disk sometimes stalls for a second. That suits a search for bugs, but says nothing
+//! about waiting times.
 
 use std::cell::Cell;
 

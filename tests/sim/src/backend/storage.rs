@@ -1,8 +1,8 @@
 //! Simulates an object's SQLite storage, where a crash loses the writes that are not durable yet.
 //!
-//! The [`Disk`] is a database with a savepoint at the durable state. A run writes through a [`View`], which records its
-//! statements since the savepoint. A crash rolls back to the savepoint. A replaced run continues on a copy, and can no
-//! longer make writes durable.
+//! The [`Disk`] is a database with a savepoint at the durable state. A run writes through a [`View`], which
+//! records its statements since the savepoint. A crash rolls back to the savepoint. A replaced run continues
+//! on a copy, and can no longer make writes durable.
 
 use std::{
     cell::{Cell, RefCell},
@@ -161,8 +161,8 @@ impl View {
         true
     }
 
-    /// Simulates a crash during a flush: a random number of turns become durable, without confirmation. With `torn`,
-    /// part of a turn may.
+    /// Simulates a crash during a flush: a random number of turns become durable, without confirmation. With
+    /// `torn`, part of a turn may.
     pub(super) fn flush_some(&self, draw: impl Fn(usize) -> usize, torn: bool) {
         if self.disk.owner.get() != self.run {
             return;

@@ -1,5 +1,5 @@
-//! A client that reads a Subscribe stream, adds and removes topics at random, and resumes on a new stream whenever it
-//! ends.
+//! A client that reads a Subscribe stream, adds and removes topics at random, and resumes on a new stream
+//! whenever it ends.
 
 use std::{cell::RefCell, collections::BTreeMap, pin::pin, rc::Rc};
 
@@ -197,8 +197,8 @@ impl Subscriber {
         }
     }
 
-    /// Adds and removes random topics, with the given chances in thousandths. An added topic starts at or before the
-    /// client's position.
+    /// Adds and removes random topics, with the given chances in thousandths. An added topic starts at or
+    /// before the client's position.
     fn update(&mut self, stream: &mut OpenStream, adds: u64, removes: u64) {
         let random = &self.client.world.random;
         stream.last_update += random.between(1, 3);

@@ -20,7 +20,8 @@ const DAY_NS: u64 = 24 * 60 * 60 * 1_000 * MILLI_NS;
 /// How long faults are injected, in virtual milliseconds.
 const FAULTS_MS: u64 = 20_000;
 
-/// Lets shards delete, sometimes during publishes. Then records the remaining logs and publishes to every topic.
+/// Lets shards delete, sometimes during publishes. Then records the remaining logs and publishes to every
+/// topic.
 pub(super) async fn run(client: &Client, plan: &Rc<Plan>) {
     let world = &client.world;
     let retention = world.configuration().retention;
@@ -40,7 +41,8 @@ pub(super) async fn run(client: &Client, plan: &Rc<Plan>) {
         publish_to_each(client, plan).await;
     }
     world.sleep_ms(FAULTS_MS + QUIET_MS).await;
-    // Keep these reads out of the history: checkers compare pages with the complete logs, and these have gaps.
+    // Keep these reads out of the history: checkers compare pages with the complete logs, and these have
+    // gaps.
     let unrecorded = Client {
         history: Rc::new(RefCell::new(History::default())),
         ..client.clone()

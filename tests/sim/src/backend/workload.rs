@@ -1,5 +1,5 @@
-//! Generates the clients' requests: mostly publishes to a few hot topics, including many duplicates, mixed with every
-//! kind of read.
+//! Generates the clients' requests: mostly publishes to a few hot topics, including many duplicates, mixed
+//! with every kind of read.
 
 use std::{cell::RefCell, rc::Rc};
 
@@ -34,7 +34,8 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// Creates a random plan with a few destinations, mostly groups. A third of the groups are of the newest edition.
+    /// Creates a random plan with a few destinations, mostly groups. A third of the groups are of the newest
+    /// edition.
     pub(super) fn draw(random: &Random, too_many: Option<usize>) -> Self {
         let count = random.between(2, 7);
         let destination = |_| {
@@ -219,7 +220,8 @@ async fn publish_batch(client: &Client, plan: &Plan) {
     let _ = client.publish(&prepared).await;
 }
 
-/// Publishes a commit with envelopes for other topics. Sometimes publishes one of them alone at the same time.
+/// Publishes a commit with envelopes for other topics. Sometimes publishes one of them alone at the same
+/// time.
 async fn publish_spanning(client: &Client, plan: &Plan) {
     let mut envelopes = vec![plan.envelope(plan.destinations[0], true)];
     for destination in &plan.destinations[1..] {

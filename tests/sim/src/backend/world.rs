@@ -187,7 +187,8 @@ impl World {
         self.wait_for_io(latency_ns).await;
     }
 
-    /// Waits for the network or a disk. Under a script the clock stands still, and other tasks get a few turns instead.
+    /// Waits for the network or a disk. Under a script the clock stands still, and other tasks get a few
+    /// turns instead.
     pub(super) async fn wait_for_io(&self, latency_ns: u64) {
         if !self.script.is_active.get() {
             return self.executor.sleep_ns(latency_ns).await;

@@ -1,4 +1,5 @@
-//! Lets a member be away while the others post, and shows each engine the envelopes that wait for it (decision 0032).
+//! Lets a member be away while the others post, and shows each engine the envelopes that wait for it
+//! (decision 0032).
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,8 @@ const ARRIVAL_US: u64 = 1_500 * MS;
 pub(super) struct Waiting<'a> {
     pub(super) router: &'a Router,
     pub(super) readers: &'a BTreeMap<Feed, Reader>,
-    /// How many entries of a feed the shell has at most. With a short page, the look-ahead often meets its end.
+    /// How many entries of a feed the shell has at most. With a short page, the look-ahead often meets its
+    /// end.
     pub(super) page: u64,
 }
 
@@ -47,7 +49,8 @@ impl Unread for Waiting<'_> {
 }
 
 impl World {
-    /// Takes an honest member off the network for a while. Meanwhile the others post, sometimes two at the same moment.
+    /// Takes an honest member off the network for a while. Meanwhile the others post, sometimes two at the
+    /// same moment.
     pub(super) fn plan_absence(&mut self) {
         let mut others: Vec<usize> = (0..self.members.len()).collect();
         others.retain(|member| self.history.honest[*member]);

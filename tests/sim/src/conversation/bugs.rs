@@ -1,4 +1,5 @@
-//! Bugs planted around the engine, which the checkers must find. Bugs inside the engine are patches in `mutants/`.
+//! Bugs planted around the engine, which the checkers must find. Bugs inside the engine are patches in
+//! `mutants/`.
 
 /// A bug that the simulation makes in the store, the network or the Router.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -47,7 +48,8 @@ pub enum Bug {
     NudgeWithResend,
     /// A program's daily alarm fires only once.
     AlarmNotSetAgain,
-    /// A lazy engine's host takes an open engine for one that reads every topic, and does not pass a webhook on.
+    /// A lazy engine's host takes an open engine for one that reads every topic, and does not pass a webhook
+    /// on.
     WebhookDroppedWhileOpen,
     /// That host reports subscriptions that it has not made.
     SubscriptionNotMade,

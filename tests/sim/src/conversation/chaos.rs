@@ -41,8 +41,9 @@ impl World {
         self.schedule(delay, Future::Chaos);
     }
 
-    /// Sometimes restarts the Router when the first member has staged a record, so that no other member has it. Recovery
-    /// has special rules for that member, and a restart at a random time almost never meets them.
+    /// Sometimes restarts the Router when the first member has staged a record, so that no other member has
+    /// it. Recovery has special rules for that member, and a restart at a random time almost never meets
+    /// them.
     pub(super) fn isolate_holder(&mut self) {
         if self.rates.of(Fault::Restart) > 0 && self.random.chance(150) {
             self.schedule(0, Future::Restart);
@@ -66,7 +67,8 @@ impl World {
         }
     }
 
-    /// Expires envelopes. `unexpired` maps a topic's length to the number of its newest envelopes that stay in any case.
+    /// Expires envelopes. `unexpired` maps a topic's length to the number of its newest envelopes that stay
+    /// in any case.
     pub(super) fn expire(&mut self, unexpired: impl Fn(&Random, usize) -> usize) {
         let spares_latest_post = !self.breaks(Bug::LatestPostExpires);
         self.router
@@ -91,7 +93,8 @@ impl World {
         let mut envelope = keys.publication(Epoch::NONE, &self.random.next().to_be_bytes());
         let index = self.random.below(envelope.data.len());
         envelope.data[index] ^= 1;
-        // A wrong epoch would make the backend delete the latest post, and only dishonest members may cause that here.
+        // A wrong epoch would make the backend delete the latest post, and only dishonest members may cause
+        // that here.
         if conclave_topiclog::Epoch::of_frame(&envelope.data) == conclave_topiclog::Epoch::default() {
             self.write_junk(&envelope.topic, envelope.data.into());
         }

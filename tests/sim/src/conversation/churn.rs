@@ -1,7 +1,8 @@
-//! Lets members come and go at any moment, from the first post onwards, while envelopes expire often. Owners also block
-//! each other and let their quotas run out. Start at `World::churn`.
+//! Lets members come and go at any moment, from the first post onwards, while envelopes expire often. Owners
+//! also block each other and let their quotas run out. Start at `World::churn`.
 //!
-//! Unlike a visitor, a member here does not wait for its endpoint to settle, so it often leaves in the middle of a post.
+//! Unlike a visitor, a member here does not wait for its endpoint to settle, so it often leaves in the middle
+//! of a post.
 
 use conclave_conversation::engine::{Choice, Input, timing::REINVITE_AFTER_MS};
 
@@ -58,8 +59,8 @@ const POST_US: u64 = 250 * MS;
 const SILENCE_US: u64 = 700 * SECOND;
 
 impl World {
-    /// Runs random turns in the first conversation, then brings every member back and lifts every block. Returns false
-    /// if the members take too many inputs.
+    /// Runs random turns in the first conversation, then brings every member back and lifts every block.
+    /// Returns false if the members take too many inputs.
     pub(super) fn churn(&mut self) -> bool {
         self.history.is_disturbed = true;
         if self.random.chance(500) {
@@ -84,7 +85,8 @@ impl World {
         for (owner, other) in blocks {
             self.unblock(owner, other);
         }
-        // An endpoint repeats expired invitations only after days. Without this wait, the run would need to restart it.
+        // An endpoint repeats expired invitations only after days. Without this wait, the run would need to
+        // restart it.
         self.rest() && self.pass(REINVITE_AFTER_MS * MS)
     }
 

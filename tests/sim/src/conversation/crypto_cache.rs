@@ -1,7 +1,8 @@
 //! Saves the members of a simulation from repeating each other's cryptography and decoding.
 //!
-//! All members run in one thread. So a signature made here needs no verification, the recipient of a sealed body can reuse
-//! the sender's key agreement, and a message is decoded once for everyone. The cache changes no result, only the time.
+//! All members run in one thread. So a signature made here needs no verification, the recipient of a sealed
+//! body can reuse the sender's key agreement, and a message is decoded once for everyone. The cache changes
+//! no result, only the time.
 
 use std::{any::Any, cell::RefCell, collections::HashMap, hash::Hash, rc::Rc};
 
@@ -23,7 +24,8 @@ type Key = [u8; 32];
 type Value = Rc<dyn Any>;
 
 thread_local! {
-    /// Results, by the hash of the operation. The simulation never constructs a collision, and SHA-256 would take a fifth of a run.
+    /// Results, by the hash of the operation. The simulation never constructs a collision, and SHA-256 would
+    /// take a fifth of a run.
     static RESULTS: RefCell<HashMap<u128, Value>> = RefCell::default();
     /// The secret of each ephemeral X25519 public key.
     static SECRETS: RefCell<HashMap<Key, Key>> = RefCell::default();
@@ -90,7 +92,8 @@ fn insert<K: Eq + Hash, V>(map: &mut HashMap<K, V>, entries_max: usize, key: K, 
     map.insert(key, value);
 }
 
-/// The public key of a recipient's secret. It bypasses the hook, which would record the key as an ephemeral one.
+/// The public key of a recipient's secret. It bypasses the hook, which would record the key as an ephemeral
+/// one.
 fn recipient_key(secret: &Key) -> Key {
     let key = cached("recipient key", &[secret], || {
         Rc::new(MontgomeryPoint::mul_base_clamped(*secret).to_bytes())

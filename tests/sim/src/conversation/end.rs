@@ -1,10 +1,10 @@
 //! Finishes a run after faults stop, and reads the final contents of every store.
 //!
-//! The conversation specification allows a head to stall. A proposal with no resends left waits for the endpoint to restart. Locks
-//! that were split by faults or by a Byzantine author wait for a re-anchor. So these stages run in order, each only if
-//! work remains: run until idle, reconnect the transport, restart every endpoint, restart the Router as a new instance.
-//! After that, every honest post must be certified at every honest member. If all members are honest, the `liveness` checker
-//! demands this before the last stage.
+//! The conversation specification allows a head to stall. A proposal with no resends left waits for the
+//! endpoint to restart. Locks that were split by faults or by a Byzantine author wait for a re-anchor. So
+//! these stages run in order, each only if work remains: run until idle, reconnect the transport, restart
+//! every endpoint, restart the Router as a new instance. After that, every honest post must be certified at
+//! every honest member. If all members are honest, the `liveness` checker demands this before the last stage.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +24,8 @@ use super::{
     world::{Future, MS, SECOND, World},
 };
 
-/// The input limit for becoming idle, per pair of members. In a permitted stall, each member uses up its retries, all
-/// others answer, and every member receives every answer.
+/// The input limit for becoming idle, per pair of members. In a permitted stall, each member uses up its
+/// retries, all others answer, and every member receives every answer.
 const INPUTS_MAX: u64 = 1_000;
 /// The virtual time limit for becoming idle. Enough for all retries, several times over.
 const END_US: u64 = 20_000 * SECOND;
@@ -99,7 +99,8 @@ impl World {
         Some(self.open_twin()?.0)
     }
 
-    /// An engine that has all of a member's conversations. Loading them into a lazy one would hide the work that it forgot.
+    /// An engine that has all of a member's conversations. Loading them into a lazy one would hide the work
+    /// that it forgot.
     fn whole_engine<'a>(&'a self, member: usize, twin: Option<&'a Engine>) -> Option<&'a Engine> {
         twin.filter(|_| self.is_lazy(member))
             .or(self.members[member].engine.as_ref())
@@ -146,16 +147,18 @@ impl World {
         all
     }
 
-    /// Whether the conversation specification allows silent Byzantine members to stall this conversation forever.
+    /// Whether the conversation specification allows silent Byzantine members to stall this conversation
+    /// forever.
     ///
-    /// A GENESIS needs every member's signature. If an honest member staged one, it has them all and must be certified,
-    /// unless another GENESIS was staged too. A later stall is allowed only if all of these are true:
+    /// A GENESIS needs every member's signature. If an honest member staged one, it has them all and must be
+    /// certified, unless another GENESIS was staged too. A later stall is allowed only if all of these are
+    /// true:
     ///
     /// - All histories have the same length.
     /// - Some honest members staged a successor of the head, but too few to certify it.
     /// - The other members are too few to re-anchor without them.
-    /// - The holders' votes are too few for another member to stage the record during a re-anchor, or too many members
-    ///   may not stage it because they already voted to leave the anchor.
+    /// - The holders' votes are too few for another member to stage the record during a re-anchor, or too
+    ///   many members may not stage it because they already voted to leave the anchor.
     fn may_stall(&self, known: &Known, lengths: &[u64]) -> bool {
         let honest: Vec<usize> = known
             .members

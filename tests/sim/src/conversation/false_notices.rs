@@ -1,4 +1,5 @@
-//! Lets one member lie in its notices. Its engine is honest in all else, so every promise of the protocol must still hold.
+//! Lets one member lie in its notices. Its engine is honest in all else, so every promise of the protocol
+//! must still hold.
 
 use conclave_conversation::{
     binding::Hint,
@@ -93,8 +94,8 @@ impl World {
         self.publish(&envelope);
     }
 
-    /// Keeps all notices from the liar's engine. Its own would stop it as if its key were stolen, and the others' would
-    /// make it wait for their posts, which no liar does.
+    /// Keeps all notices from the liar's engine. Its own would stop it as if its key were stolen, and the
+    /// others' would make it wait for their posts, which no liar does.
     pub(super) fn hide_notices_from_liar(&mut self, member: usize, delivered: &mut Delivered) {
         if self.liar.as_ref().is_some_and(|liar| liar.member == member) {
             self.change_delivered(member, delivered, |_, _, messages| {
@@ -103,8 +104,8 @@ impl World {
         }
     }
 
-    /// Lets the liar post once more. A silent member can stop a small conversation anyway, but it must not post on while
-    /// it keeps the others mute.
+    /// Lets the liar post once more. A silent member can stop a small conversation anyway, but it must not
+    /// post on while it keeps the others mute.
     pub(super) fn let_liar_post(&mut self) {
         if let Some(liar) = &self.liar {
             self.post(liar.member, 0);

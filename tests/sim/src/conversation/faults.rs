@@ -7,7 +7,8 @@ use crate::fault_set::{self, FaultKind};
 pub enum Fault {
     /// A message to the Router is lost, or its answer is.
     Lose,
-    /// A message, an answer or a delivery takes seconds, and is overtaken by those of other topics and members.
+    /// A message, an answer or a delivery takes seconds, and is overtaken by those of other topics and
+    /// members.
     Delay,
     /// A message reaches the Router twice, the second time possibly much later.
     Repeat,
@@ -17,7 +18,8 @@ pub enum Fault {
     Store,
     /// The Router restarts as a new, empty instance.
     Restart,
-    /// The oldest envelopes of a topic expire, except those of the latest post, and the Router forgets its retry identities.
+    /// The oldest envelopes of a topic expire, except those of the latest post, and the Router forgets its
+    /// retry identities.
     Forget,
     /// A member's network is gone for a while.
     Offline,
@@ -27,7 +29,8 @@ pub enum Fault {
     Clock,
     /// The operator, who sees every topic, writes garbage to a conversation's topic.
     Garbage,
-    /// Somebody without the key damages a copy of a store between two starts. The run goes on with the undamaged store.
+    /// Somebody without the key damages a copy of a store between two starts. The run goes on with the
+    /// undamaged store.
     Damage,
 }
 

@@ -1,7 +1,7 @@
 //! Records a run's events in order: commits, sent messages, and deliveries to hosts.
 //!
-//! A message is stored as a summary ([`Said`]). The actions, records and re-anchors that it refers to are in separate
-//! maps.
+//! A message is stored as a summary ([`Said`]). The actions, records and re-anchors that it refers to are in
+//! separate maps.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -280,7 +280,8 @@ pub(super) struct History {
     pub(super) trials: Vec<Trial>,
     /// Faults lost, repeated, broke or forgot something.
     pub(super) is_disturbed: bool,
-    /// Whether there were no faults or delays before the event `exact_until`, so that message counts are exact.
+    /// Whether there were no faults or delays before the event `exact_until`, so that message counts are
+    /// exact.
     pub(super) is_exact: bool,
     pub(super) exact_until: usize,
     /// Each loss of the Router, with the index of the next event.
@@ -341,7 +342,8 @@ impl History {
         certified
     }
 
-    /// Each member with each bound post that it has not certified before the event `until`. For runs with one conversation.
+    /// Each member with each bound post that it has not certified before the event `until`. For runs with one
+    /// conversation.
     pub(super) fn uncertified(&self, until: usize) -> Vec<(usize, PostId)> {
         let certified = self.certified(until);
         let mut missing = Vec::new();
@@ -392,7 +394,8 @@ impl History {
         hash
     }
 
-    /// Summarizes a plaintext and indexes the values it refers to. `statement` is its decoded evidence, if any.
+    /// Summarizes a plaintext and indexes the values it refers to. `statement` is its decoded evidence, if
+    /// any.
     pub(super) fn learn(&mut self, plaintext: &Plaintext, statement: Option<EvidenceStatement>) -> Said {
         match plaintext {
             Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => {

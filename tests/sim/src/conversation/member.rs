@@ -59,7 +59,8 @@ pub(super) struct Member {
     pub(super) life: u32,
     pub(super) randomness: Bytes,
     pub(super) is_online: bool,
-    /// The engine had a fatal error. This is allowed for a Byzantine member, because the adversary also uses its key.
+    /// The engine had a fatal error. This is allowed for a Byzantine member, because the adversary also uses
+    /// its key.
     pub(super) is_broken: bool,
     /// How far this member's clock is ahead, in milliseconds.
     pub(super) clock_ms: i64,

@@ -1,12 +1,14 @@
-//! Simulates conversations: several engines with their stores, one Router, and injected faults. Everything runs
-//! in one thread under virtual time (docs/decisions/0005-simulation.md).
+//! Simulates conversations: several engines with their stores, one Router, and injected faults. Everything
+//! runs in one thread under virtual time (docs/decisions/0005-simulation.md).
 //!
-//! - `world`: the event queue; `shell`, `timers`: run each engine; `network`: connects the engines to the Router;
+//! - `world`: the event queue; `shell`, `timers`: run each engine; `network`: connects the engines to the
+//!   Router;
 //! - `member`, `router`, `agents`: the participants; `crypto_cache`: results that members share, for speed;
 //! - [`faults`], `chaos`: injected faults; [`bugs`], `planted`: planted bugs; `adversary`: Byzantine members;
 //! - `damage`: starts from damaged copies of the stores;
 //! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
-//! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member that lies in them;
+//! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member
+//!   that lies in them;
 //! - `churn`: members that leave in the middle of a post, while envelopes expire;
 //! - `crowd`: a program that loads its conversations on demand;
 //! - `topics`: looks into the encrypted topics, for the checkers and the attackers;

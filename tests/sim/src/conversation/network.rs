@@ -19,8 +19,8 @@ use conclave_conversation::{
 use conclave_crypto::{EncodedSignedMessage, WireVersions};
 use std::rc::Rc;
 
-/// The time that the Router takes to store a publish on a steady link. So a subscription overtakes a publish that left
-/// at the same moment, as it does at a real backend.
+/// The time that the Router takes to store a publish on a steady link. So a subscription overtakes a publish
+/// that left at the same moment, as it does at a real backend.
 const WRITE_US: u64 = 100;
 
 impl World {
@@ -279,7 +279,8 @@ impl World {
         }
     }
 
-    /// On a steady link an entry arrives half a trip after it was stored, and a subscription takes a whole trip.
+    /// On a steady link an entry arrives half a trip after it was stored, and a subscription takes a whole
+    /// trip.
     fn delivery_delay(&self, member: usize, feed: Feed) -> Option<u64> {
         let reader = self.members[member].readers.get(&feed)?;
         let Some(trip_us) = self

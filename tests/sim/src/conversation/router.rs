@@ -1,7 +1,8 @@
-//! Simulates the Router, which orders each topic's messages within one instance and expires old ones as the backend does.
+//! Simulates the Router, which orders each topic's messages within one instance and expires old ones as the
+//! backend does.
 //!
-//! It has two dialects. The backend's dialect deduplicates by the bytes of retained messages and never reports a
-//! conflict. The conversation specification's dialect uses retry identities, which it may forget.
+//! It has two dialects. The backend's dialect deduplicates by the bytes of retained messages and never
+//! reports a conflict. The conversation specification's dialect uses retry identities, which it may forget.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -105,8 +106,8 @@ impl Router {
         }
     }
 
-    /// Drops all retry identities, and expires each topic's oldest entries. `unexpired` maps a topic's length to the number
-    /// of entries that have not expired. Only a planted bug turns `spares_latest_post` off.
+    /// Drops all retry identities, and expires each topic's oldest entries. `unexpired` maps a topic's length
+    /// to the number of entries that have not expired. Only a planted bug turns `spares_latest_post` off.
     pub(super) fn expire(&mut self, spares_latest_post: bool, mut unexpired: impl FnMut(usize) -> usize) {
         self.known.clear();
         for log in self.topics.values_mut() {

@@ -1,5 +1,5 @@
-//! Runs each engine: a batch of inputs, one commit, then the effects in order, with a possible crash at each point. Also
-//! simulates the host.
+//! Runs each engine: a batch of inputs, one commit, then the effects in order, with a possible crash at each
+//! point. Also simulates the host.
 
 use super::world::{Future, MS, SECOND, World};
 use super::{absence::Waiting, bugs::Bug, crowd::Call, faults::Fault, history::Event};
@@ -129,7 +129,8 @@ impl World {
             now_ms,
             randomness: &mut this.randomness,
         };
-        // A step for a lie must show what the lie alone costs. A liar's engine gets only what `intercept` has seen.
+        // A step for a lie must show what the lie alone costs. A liar's engine gets only what `intercept` has
+        // seen.
         let sees_unread = self.history.honest[member] && this.is_online && !is_junk && !is_forgery;
         let unread = Waiting {
             router: &self.router,

@@ -57,23 +57,28 @@ pub enum Scenario {
     Strangers,
     /// A Byzantine member names another secret to some members, and carries messages between the two topics.
     Bridge,
-    /// Somebody with the secret, but no key, publishes messages ahead of their senders, under false hints or damaged.
+    /// Somebody with the secret, but no key, publishes messages ahead of their senders, under false hints or
+    /// damaged.
     Forger,
     /// At the end a store is copied, and both endpoints run. Only without Byzantine members.
     Copy,
-    /// Every trip takes the same time, and trips are counted exactly. Only without faults and Byzantine members.
+    /// Every trip takes the same time, and trips are counted exactly. Only without faults and Byzantine
+    /// members.
     Steady,
     /// One member lies in its notices. Only without Byzantine members.
     FalseNotices,
-    /// Members come one at a time, and are never online together. Only up to four, and without Byzantine members.
+    /// Members come one at a time, and are never online together. Only up to four, and without Byzantine
+    /// members.
     Visits,
     /// Members are programs that webhooks wake, except perhaps one person. Only like `visits`.
     Sleepers,
     /// One member is away while the others post. Only with four or more members.
     Away,
-    /// Members leave in the middle of posts, envelopes expire often, and owners block and pause. Two to seven members.
+    /// Members leave in the middle of posts, envelopes expire often, and owners block and pause. Two to seven
+    /// members.
     Churn,
-    /// A program with twelve peers loads its conversations on demand. Only when named, and without Byzantine members.
+    /// A program with twelve peers loads its conversations on demand. Only when named, and without Byzantine
+    /// members.
     Crowd,
     /// Members write three times as many posts, so that MACs cover most records. Only when named.
     Long,
@@ -167,12 +172,13 @@ impl Simulation for Options {
     }
 }
 
-/// Conversation sizes, each with its percentage of seeds. Large conversations are slow to simulate, so they are rarer.
-/// In 20,000 seeds, each size occurs at least 1,500 times.
+/// Conversation sizes, each with its percentage of seeds. Large conversations are slow to simulate, so they
+/// are rarer. In 20,000 seeds, each size occurs at least 1,500 times.
 const SIZES: [(usize, usize); 5] = [(2, 34), (3, 26), (4, 24), (7, 8), (10, 8)];
 
-/// The largest conversation that gets a full-length run. A recovery costs the cube of the member count, so larger ones
-/// get about half the time and half the posts. Every kind of fault and attack still occurs, only less often.
+/// The largest conversation that gets a full-length run. A recovery costs the cube of the member count, so
+/// larger ones get about half the time and half the posts. Every kind of fault and attack still occurs, only
+/// less often.
 const SMALL: usize = 4;
 
 /// The largest conversation whose members come and go.
@@ -184,7 +190,8 @@ const CROWD: usize = 13;
 /// The share of seeds with `f` Byzantine members, in thousandths. The others have a random lower number.
 const FULLY_BYZANTINE: u64 = 850;
 
-/// The input limit per member while faults are on. Beyond it, the run counts as never idle. A normal seed uses a tenth.
+/// The input limit per member while faults are on. Beyond it, the run counts as never idle. A normal seed
+/// uses a tenth.
 const INPUTS_MAX: u64 = 4_000;
 
 /// The chance that a seed enables each kind of fault when all are allowed, in thousandths.
@@ -344,7 +351,8 @@ fn build(
         options.draw_rates(&random)
     };
     if matches!(presence, Presence::Sleepers | Presence::Churn) {
-        // A new Router instance has no push subscriptions, and would release the locks that churn is meant to split.
+        // A new Router instance has no push subscriptions, and would release the locks that churn is meant to
+        // split.
         rates.remove(Fault::Restart);
     }
     let dialect = if is_steady || !is_online || random.chance(700) {

@@ -1,5 +1,6 @@
-//! Runs members as programs that sleep until a webhook or their daily alarm wakes them. Webhooks can be lost, late and
-//! repeated. One member may be a person, who gets none and comes hours later. Start at `World::sleep_and_wake`.
+//! Runs members as programs that sleep until a webhook or their daily alarm wakes them. Webhooks can be lost,
+//! late and repeated. One member may be a person, who gets none and comes hours later. Start at
+//! `World::sleep_and_wake`.
 
 use std::collections::BTreeMap;
 
@@ -91,7 +92,8 @@ impl Hosts {
 }
 
 impl World {
-    /// Runs the first conversation until a day after its last post has finished. Returns false if the programs never stop.
+    /// Runs the first conversation until a day after its last post has finished. Returns false if the
+    /// programs never stop.
     pub(super) fn sleep_and_wake(&mut self) -> bool {
         let mut hosts = self.draw_hosts();
         let mut end_us = DAYS_MAX * DAY;

@@ -1,5 +1,5 @@
-//! Simulates strangers: registered agents that know every card and every membership, but no member's key. They flood
-//! one honest member and try to compute the members' topics. Start at `attack_as_strangers`.
+//! Simulates strangers: registered agents that know every card and every membership, but no member's key.
+//! They flood one honest member and try to compute the members' topics. Start at `attack_as_strangers`.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -117,7 +117,8 @@ impl Strangers {
         }
     }
 
-    /// Invites the target and proposes a new first post. A target that forgot its signature would sign a second one.
+    /// Invites the target and proposes a new first post. A target that forgot its signature would sign a
+    /// second one.
     fn propose(&mut self, world: &mut World) {
         let group = self.invite(world, 0, world.random.below(PROPOSING_GROUPS));
         let Agent { card, key } = &*self.agents[0];
@@ -162,7 +163,8 @@ impl Strangers {
         self.groups.insert(conversation_id, group);
     }
 
-    /// Sends an invitation that opens but must not verify, for the members' conversation or for an invented one.
+    /// Sends an invitation that opens but must not verify, for the members' conversation or for an invented
+    /// one.
     fn forge(&mut self, world: &mut World) {
         let target = self.target.clone();
         let mut group = world.conversations[0].clone();
@@ -204,7 +206,8 @@ impl Strangers {
         }
     }
 
-    /// Tries public values as secrets. Also begins a group with the members' first two, to be told one of their secrets.
+    /// Tries public values as secrets. Also begins a group with the members' first two, to be told one of
+    /// their secrets.
     fn probe(&mut self, world: &mut World) {
         let known = world.conversations[0].clone();
         for material in [
@@ -258,7 +261,8 @@ impl World {
         }
     }
 
-    /// Records each conversation's topic for the cases that `material` is its secret, or its first two's key agreement.
+    /// Records each conversation's topic for the cases that `material` is its secret, or its first two's key
+    /// agreement.
     fn guess_topics(&mut self, material: &[u8; 32]) {
         for id in self.conversations.iter().map(Membership::conversation_id) {
             let info: [&[u8]; 2] = [b"conclave/v1/conversation-secret\0", id.as_bytes()];

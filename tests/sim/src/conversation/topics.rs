@@ -1,4 +1,5 @@
-//! Looks into the encrypted topics. The simulation has every member's key, so it can record what the Router cannot see.
+//! Looks into the encrypted topics. The simulation has every member's key, so it can record what the Router
+//! cannot see.
 
 use conclave_conversation::{
     binding::{HintedMessage, Invitation, TopicKeys},
@@ -91,7 +92,8 @@ impl World {
         }
     }
 
-    /// Shows `keeps` each message that a member can open in an envelope on its way to it, and removes the unwanted ones.
+    /// Shows `keeps` each message that a member can open in an envelope on its way to it, and removes the
+    /// unwanted ones.
     pub(super) fn filter_delivered(
         &mut self,
         member: usize,

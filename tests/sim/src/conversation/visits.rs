@@ -1,5 +1,5 @@
-//! Lets members come one at a time: each opens its endpoint, reads, may write, and leaves when it has settled. Start at
-//! `World::visit_in_turn`.
+//! Lets members come one at a time: each opens its endpoint, reads, may write, and leaves when it has
+//! settled. Start at `World::visit_in_turn`.
 
 use conclave_conversation::{engine::ConversationStatus, values::PostId};
 
@@ -66,9 +66,10 @@ impl World {
 
     /// Lets time pass until a member has settled. Returns false if it never does.
     ///
-    /// An engine owes progress only once the faults stop. A conversation that recovers stores no cursor, so each start
-    /// reads its topic again, and adds requests and answers to it. Every envelope is another chance to crash. So under
-    /// endless faults each attempt is less likely to reach the topic's end than the one before.
+    /// An engine owes progress only once the faults stop. A conversation that recovers stores no cursor, so
+    /// each start reads its topic again, and adds requests and answers to it. Every envelope is another
+    /// chance to crash. So under endless faults each attempt is less likely to reach the topic's end than the
+    /// one before.
     pub(super) fn settle(&mut self, member: usize, quiet_us: u64) -> bool {
         let rates = self.rates.clone();
         let is_settled = (0..LOOKS_MAX)
@@ -84,7 +85,8 @@ impl World {
         is_settled
     }
 
-    /// What `Endpoint.settled` waits for: every topic is read, nothing waits to be sent, and no envelope came for a time.
+    /// What `Endpoint.settled` waits for: every topic is read, nothing waits to be sent, and no envelope came
+    /// for a time.
     pub(super) fn is_settled(&self, member: usize, quiet_us: u64) -> bool {
         let this = &self.members[member];
         let Some(engine) = &this.engine else { return false };

@@ -41,7 +41,8 @@ pub(super) enum Future {
         member: usize,
         life: u32,
     },
-    /// A transmission reaches the Router. `is_answered` is false for a duplicate, or if the answer will be lost.
+    /// A transmission reaches the Router. `is_answered` is false for a duplicate, or if the answer will be
+    /// lost.
     Arrive {
         member: usize,
         life: u32,
@@ -185,7 +186,8 @@ impl World {
         self.queue.insert((self.now_us + delay_us, self.queued), future);
     }
 
-    /// Runs events until none are left or until `end_us`. Returns false if that takes more than `inputs_max` inputs.
+    /// Runs events until none are left or until `end_us`. Returns false if that takes more than `inputs_max`
+    /// inputs.
     pub(super) fn run(&mut self, end_us: u64, inputs_max: u64) -> bool {
         let last = self.inputs + inputs_max + self.strangers.as_ref().map_or(0, |_| Strangers::INPUTS_MAX);
         while let Some(next) = self.queue.first_entry() {

@@ -1,4 +1,5 @@
-//! Tests that old bodies leave their shard, that reads do not notice, and that the archive keeps nothing else.
+//! Tests that old bodies leave their shard, that reads do not notice, and that the archive keeps nothing
+//! else.
 
 use bytes::Bytes;
 use conclave_grpc_web::Code;
@@ -382,7 +383,8 @@ mod thorough {
         assert_at_rest(&world, 1);
         let post_bytes = (shard_bytes(&world) - empty) / u64::from(POSTS);
         println!("{post_bytes} bytes stay of a post");
-        // Retention deletes up to two days late, and the bodies of the last 34 minutes are still in the shard.
+        // Retention deletes up to two days late, and the bodies of the last 34 minutes are still in the
+        // shard.
         let full_bytes = POSTS_A_DAY * (92 * post_bytes + 75 * 1_024 * 34 / 1_440);
         assert!(full_bytes <= 10_000_000_000, "{full_bytes}");
     }

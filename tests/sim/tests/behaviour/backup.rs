@@ -1,4 +1,5 @@
-//! Tests that a backup shows one moment despite publishes and crashes, and that it never stops the deployment.
+//! Tests that a backup shows one moment despite publishes and crashes, and that it never stops the
+//! deployment.
 
 use std::{cell::Cell, rc::Rc};
 

@@ -1,4 +1,5 @@
-//! Builds a group's envelopes in either edition of the wire, and runs the behaviour tests a second time in the newest.
+//! Builds a group's envelopes in either edition of the wire, and runs the behaviour tests a second time in
+//! the newest.
 
 use std::env;
 
@@ -106,7 +107,8 @@ mod thorough {
         "deletion_is_bounded_per_turn",
         "a_publish_has_a_limited_number_of_envelopes",
         "two_thousand_five_hundred_envelopes",
-        // These only repeat, with many faults or many rows, what other tests do once. Neither depends on the edition.
+        // These only repeat, with many faults or many rows, what other tests do once. Neither depends on the
+        // edition.
         "_at_any_",
         "push_load::",
         "a_caller_at_its_limits_of_recipients",

@@ -1,4 +1,5 @@
-//! Tests files under crashes, lost calls and restores: a file is served whole or not at all, and no byte is left behind.
+//! Tests files under crashes, lost calls and restores: a file is served whole or not at all, and no byte is
+//! left behind.
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::{Configuration, platform::ObjectName};

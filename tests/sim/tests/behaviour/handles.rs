@@ -1,4 +1,5 @@
-//! Tests handle claims: one owner per handle, the deployment's policy, seven days between claims, and permanent lookup.
+//! Tests handle claims: one owner per handle, the deployment's policy, seven days between claims, and
+//! permanent lookup.
 
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::{
@@ -181,7 +182,8 @@ fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
             world.set_clock_ns(now_ns);
             let refusal = refused(world.publish(vec![next.clone()]));
             assert_eq!(refusal, (Some(0), Reason::HandleTooSoon));
-            // Updates without a claim, and duplicates of the claim, are always accepted and do not restart the wait.
+            // Updates without a claim, and duplicates of the claim, are always accepted and do not restart
+            // the wait.
             let added = Installation::new(u8::try_from(now_ns % 251).expect("small"));
             let update = inbox.update(now_ns / 1_000_000_000, &[Step::Add(&added, &owner)]);
             world.publish(vec![update]).expect("stored");

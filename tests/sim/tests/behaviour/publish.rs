@@ -48,7 +48,8 @@ fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
     }
 }
 
-/// The contract does not promise this order, but a conversation's bundles need it: a vote must follow its copy.
+/// The contract does not promise this order, but a conversation's bundles need it: a vote must follow its
+/// copy.
 #[test]
 fn the_ids_of_one_topic_follow_the_order_of_the_request() {
     for shards in SHARD_COUNTS {

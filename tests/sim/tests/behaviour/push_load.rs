@@ -1,4 +1,5 @@
-//! Tests push under load, in virtual time: its rate, who waits for whom, and that no query reads a whole table.
+//! Tests push under load, in virtual time: its rate, who waits for whom, and that no query reads a whole
+//! table.
 
 use conclave_push::dispatcher::READ_AHEAD_MAX;
 use conclave_topiclog::platform::ObjectName;
@@ -23,7 +24,8 @@ fn world() -> World {
     World::with(configuration)
 }
 
-/// Makes `count` copies of the only recipient and its subscription. `account` is an SQL expression of their number `n`.
+/// Makes `count` copies of the only recipient and its subscription. `account` is an SQL expression of their
+/// number `n`.
 fn multiply(world: &World, count: usize, account: &str) {
     let numbers =
         format!("WITH RECURSIVE copy(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM copy WHERE n < {count})");

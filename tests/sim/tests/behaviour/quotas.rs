@@ -224,8 +224,8 @@ fn a_caller_with_little_memory_left_still_gets_its_whole_history() {
     );
 }
 
-/// An upload of `name` that declares `length` bytes. It sends `fast` of them at once, and then 16 KiB after each pause.
-/// Returns a function that takes its outcome.
+/// An upload of `name` that declares `length` bytes. It sends `fast` of them at once, and then 16 KiB after
+/// each pause. Returns a function that takes its outcome.
 fn upload(
     world: &World,
     backend: &Rc<Backend<Worker>>,

@@ -35,7 +35,8 @@ impl World {
         self.operate("abort-reshard", &Value::Null)
     }
 
-    /// Asserts that each group has `count` envelopes and takes another, and that no object is left in a reshard.
+    /// Asserts that each group has `count` envelopes and takes another, and that no object is left in a
+    /// reshard.
     #[track_caller]
     pub(crate) fn assert_settled(&self, shards: u32, count: usize, case: &str) {
         let status = self.operate("status", &Value::Null).expect("a status");
@@ -60,7 +61,8 @@ impl World {
         self.without_faults();
     }
 
-    /// Loses every call to `object` from the step with this `number` on. It counts the steps of shard 0, from 1.
+    /// Loses every call to `object` from the step with this `number` on. It counts the steps of shard 0,
+    /// from 1.
     pub(crate) fn lose_steps(&self, object: ObjectName, number: usize) {
         let mut steps = 0;
         self.on_call(move |to, method| {

@@ -1,5 +1,5 @@
-//! Tests that a deployment serves while a reshard copies it, and that the children get every change. At each switch, the simulation
-//! also compares their rows with their parents'.
+//! Tests that a deployment serves while a reshard copies it, and that the children get every change. At each
+//! switch, the simulation also compares their rows with their parents'.
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::{Configuration, host::GIVE_UP_AFTER_MS, platform::ObjectName};
@@ -306,7 +306,8 @@ fn an_upgrade_during_the_copy_fails_the_reshard_and_no_publish() {
 fn a_parent_that_cannot_open_drops_its_triggers_and_never_switches_without_them() {
     let world = with_pages_of(1_000);
     world.reshard_until(2, "catching-up").expect("copied");
-    // No release has a migration that the triggers could block, so another failure of the migration stands in.
+    // No release has a migration that the triggers could block, so another failure of the migration stands
+    // in.
     world.run_sql(SHARD, "INSERT INTO migration VALUES (99)");
     assert_eq!(code(world.publish(to_every_group("refused"))), Code::Unavailable);
     assert_eq!(

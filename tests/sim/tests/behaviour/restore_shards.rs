@@ -22,7 +22,8 @@ fn backup_of(shards: u32) -> (Backup, Vec<Vec<ServerEnvelope>>) {
     (world.back_up(), every_log(&world))
 }
 
-/// A deployment that has used the ids up to [`HIGH_MARK`]. Each of its Workers first assumes `shards`, also after a restore.
+/// A deployment that has used the ids up to [`HIGH_MARK`]. Each of its Workers first assumes `shards`, also
+/// after a restore.
 fn used_world(shards: u32) -> World {
     let world = World::new(shards);
     world.publish(to_every_group("lost")).expect("published");
@@ -35,7 +36,8 @@ fn used_world(shards: u32) -> World {
     world
 }
 
-/// Asserts that a [`used_world`] has only the logs `kept`, reuses no id, and can grow into the shards that were left over.
+/// Asserts that a [`used_world`] has only the logs `kept`, reuses no id, and can grow into the shards that
+/// were left over.
 #[track_caller]
 fn assert_restored(world: &World, shards: u32, kept: &[Vec<ServerEnvelope>], case: &str) {
     assert_eq!(world.status().shard_count, shards, "{case}");

@@ -1,4 +1,5 @@
-//! Tests that cross-shard publishes are atomic, stored once and always finish, despite crashes and lost calls.
+//! Tests that cross-shard publishes are atomic, stored once and always finish, despite crashes and lost
+//! calls.
 
 use conclave_grpc_web::Code;
 use conclave_proto::{
@@ -78,7 +79,8 @@ fn assert_recovers(world: &World, groups: &[GroupId], text: &str, answered: Opti
     );
 }
 
-/// Publishes to shards 0, 1 and 2 with a fault after `steps` steps. Returns whether the publish finished first.
+/// Publishes to shards 0, 1 and 2 with a fault after `steps` steps. Returns whether the publish finished
+/// first.
 fn publish_with_fault_at(steps: usize, seed: u64, fault: impl Fn(&World), what: &str) -> bool {
     let configuration = conclave_topiclog::Configuration {
         shard_count: 4,

@@ -23,7 +23,8 @@ fn world_of(shard_count: u32) -> World {
     World::with(configuration)
 }
 
-/// Builds a group message that is large enough to be archived, and too large to stay as the head of its topic.
+/// Builds a group message that is large enough to be archived, and too large to stay as the head of its
+/// topic.
 fn large_message(group: &GroupId, epoch: u64, sender_data: &[u8], filler: u8) -> ClientEnvelope {
     let ciphertext = vec![filler; KEPT_HEAD_BYTES as usize];
     Edition::of_this_run().private_message(group, epoch, APPLICATION, sender_data, &ciphertext)

@@ -1,4 +1,5 @@
-//! Tests streams whose caller has no memory or no rate left for new envelopes: which of them catch up, and which end.
+//! Tests streams whose caller has no memory or no rate left for new envelopes: which of them catch up, and
+//! which end.
 
 use conclave_grpc_web::Code;
 

@@ -1,4 +1,5 @@
-//! Tests streams with lost, repeated and reordered messages, and with shards that hibernate or crash (API-254).
+//! Tests streams with lost, repeated and reordered messages, and with shards that hibernate or crash
+//! (API-254).
 
 use std::collections::BTreeMap;
 

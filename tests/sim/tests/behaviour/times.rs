@@ -1,4 +1,5 @@
-//! Tests that each publish gets a later `server_ns` than the one before. The clock stands still unless a test sets it.
+//! Tests that each publish gets a later `server_ns` than the one before. The clock stands still unless a test
+//! sets it.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Tests concurrent identity updates and faults. An inbox keeps one history, and a conflicting update must be retried.
+//! Tests concurrent identity updates and faults. An inbox keeps one history, and a conflicting update must be
+//! retried.
 
 use std::cell::RefCell;
 

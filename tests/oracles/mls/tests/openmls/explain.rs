@@ -60,7 +60,8 @@ pub(crate) fn key_package(input: &[u8], ours: Verdict, theirs: Verdict) -> Optio
     }
 }
 
-/// Returns the known difference, if any, for a group message: openmls validates the contents of proposals and commits.
+/// Returns the known difference, if any, for a group message: openmls validates the contents of proposals and
+/// commits.
 #[must_use]
 pub(crate) fn group_message(input: &[u8], ours: Verdict, theirs: Verdict) -> Option<&'static str> {
     let is_public = input.get(2..4) == Some(&[0, 1]);

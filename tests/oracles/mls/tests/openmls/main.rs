@@ -1,8 +1,8 @@
 //! Compares our MLS parser with openmls on damaged and unusual inputs.
 //!
-//! The two may differ only in the ways D1 to D8 that `conclave_envelope::key_package` lists; [`explain`] recognises them.
-//! Any other difference fails the test and prints the input. For a long run, set `CONCLAVE_ORACLE_RUNS` and
-//! `CONCLAVE_ORACLE_SEED`.
+//! The two may differ only in the ways D1 to D8 that `conclave_envelope::key_package` lists; [`explain`]
+//! recognises them. Any other difference fails the test and prints the input. For a long run, set
+//! `CONCLAVE_ORACLE_RUNS` and `CONCLAVE_ORACLE_SEED`.
 
 mod explain;
 mod fixtures;

@@ -1,5 +1,5 @@
-//! Generates key packages that MLS libraries refuse to build. They are signed after the change, so a rejection comes
-//! from the changed field.
+//! Generates key packages that MLS libraries refuse to build. They are signed after the change, so a
+//! rejection comes from the changed field.
 
 use super::{
     building::{NOW, Package, credential_of, lifetime, vector},

@@ -36,8 +36,8 @@ impl Random {
         self.below(chances) == 0
     }
 
-    /// Copies `bytes` with up to three random changes: overwrite, insert, remove, truncate or append. Prefers small
-    /// values, because lengths, kinds and presence bytes are small.
+    /// Copies `bytes` with up to three random changes: overwrite, insert, remove, truncate or append. Prefers
+    /// small values, because lengths, kinds and presence bytes are small.
     pub(crate) fn damage(&mut self, bytes: &[u8]) -> Vec<u8> {
         let mut damaged = bytes.to_vec();
         for _ in 0..self.below(4) {

@@ -1,5 +1,5 @@
-//! Checks that a publish is stored completely or not at all, and succeeds only if complete (API-220). Its envelopes
-//! must share one timestamp (API-212), and a permanently rejected publish must not be stored.
+//! Checks that a publish is stored completely or not at all, and succeeds only if complete (API-220). Its
+//! envelopes must share one timestamp (API-212), and a permanently rejected publish must not be stored.
 
 use std::collections::BTreeSet;
 

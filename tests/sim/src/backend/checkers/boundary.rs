@@ -1,4 +1,5 @@
-//! Checks that the boundary never falls, and that no id at or below it is hidden or stored later (API-203, API-291).
+//! Checks that the boundary never falls, and that no id at or below it is hidden or stored later (API-203,
+//! API-291).
 
 use super::{
     Violation,

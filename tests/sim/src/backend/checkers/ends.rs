@@ -1,5 +1,5 @@
-//! Checks liveness. Within a time limit after faults stop, every request is answered, every topic accepts publishes,
-//! the boundary reaches the last id, and every open stream catches up.
+//! Checks liveness. Within a time limit after faults stop, every request is answered, every topic accepts
+//! publishes, the boundary reaches the last id, and every open stream catches up.
 
 use super::{Violation, facts::Facts, violation};
 use crate::backend::history::History;

@@ -1,5 +1,5 @@
-//! Checks that an envelope directly follows its expected head, that no topic exceeds its entry limit, and that ABORTED
-//! is returned only if a topic has grown (API-232, API-234).
+//! Checks that an envelope directly follows its expected head, that no topic exceeds its entry limit, and
+//! that ABORTED is returned only if a topic has grown (API-232, API-234).
 
 use conclave_grpc_web::Code;
 

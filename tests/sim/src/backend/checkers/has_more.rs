@@ -1,5 +1,6 @@
-//! Checks `has_more` (API-240). It may be set only on a full page, and only if a later envelope of a queried topic had
-//! already been sent. Other checkers catch a missing `has_more`, because they treat such a page as complete.
+//! Checks `has_more` (API-240). It may be set only on a full page, and only if a later envelope of a queried
+//! topic had already been sent. Other checkers catch a missing `has_more`, because they treat such a page as
+//! complete.
 
 use super::{
     Violation,

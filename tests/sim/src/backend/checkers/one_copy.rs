@@ -1,5 +1,5 @@
-//! Checks that a publish returns one entry per envelope, in order (API-221), that a topic stores each hash once
-//! (API-222), and that an envelope's metadata never changes (API-212).
+//! Checks that a publish returns one entry per envelope, in order (API-221), that a topic stores each hash
+//! once (API-222), and that an envelope's metadata never changes (API-212).
 
 use std::collections::HashMap;
 

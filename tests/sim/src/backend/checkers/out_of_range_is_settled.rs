@@ -1,5 +1,5 @@
-//! Checks that a query after OUT_OF_RANGE settles the publish: it returns the stored envelopes, and the publish never
-//! stores others later (API-290).
+//! Checks that a query after OUT_OF_RANGE settles the publish: it returns the stored envelopes, and the
+//! publish never stores others later (API-290).
 
 use std::collections::BTreeSet;
 

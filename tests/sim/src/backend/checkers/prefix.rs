@@ -1,5 +1,5 @@
-//! Checks that a page is a prefix of each topic above its cursor: ascending, without gaps, and within its limit
-//! (API-201, API-240). Does not check that a topic's newest envelope never moves backwards (API-244).
+//! Checks that a page is a prefix of each topic above its cursor: ascending, without gaps, and within its
+//! limit (API-201, API-240). Does not check that a topic's newest envelope never moves backwards (API-244).
 
 use std::collections::HashMap;
 

@@ -1,5 +1,6 @@
-//! Checks that a query returns every envelope that any client saw before the query was sent. This is linearizability,
-//! which is stronger than API-202. Also checks that an envelope that a client saw is never lost.
+//! Checks that a query returns every envelope that any client saw before the query was sent. This is
+//! linearizability, which is stronger than API-202. Also checks that an envelope that a client saw is never
+//! lost.
 
 use super::{
     Violation,

@@ -1,5 +1,5 @@
-//! Checks that deletion eventually removes all expired envelopes except each topic's newest, and changes nothing else
-//! (OPS-001, OPS-002).
+//! Checks that deletion eventually removes all expired envelopes except each topic's newest, and changes
+//! nothing else (OPS-001, OPS-002).
 
 use super::{Violation, facts::Facts, violation};
 use crate::backend::history::{History, id_of, short};

@@ -1,5 +1,5 @@
-//! Checks that sorting a topic by `server_ns` gives its order, as XMTP clients assume. Only envelopes of one publish may
-//! share a time.
+//! Checks that sorting a topic by `server_ns` gives its order, as XMTP clients assume. Only envelopes of one
+//! publish may share a time.
 
 use super::{Violation, facts::Facts, violation};
 use crate::backend::history::{History, id_of, key_of, short};

@@ -1,5 +1,5 @@
-//! Checks that a static stream first sends its catch-up targets (API-260), then delivers every envelope above its
-//! cursor once and in order, until it ends (API-254).
+//! Checks that a static stream first sends its catch-up targets (API-260), then delivers every envelope above
+//! its cursor once and in order, until it ends (API-254).
 
 use super::{Violation, facts::Facts, violation};
 use crate::backend::history::{History, Stream, id_of, short, topic_of};

@@ -165,8 +165,8 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// Checks that a target is 0 or an envelope of its topic, and that no client saw a later one before the update was
-    /// sent.
+    /// Checks that a target is 0 or an envelope of its topic, and that no client saw a later one before the
+    /// update was sent.
     fn check_target(&mut self, moment: Moment, sent: Moment, topic: &Bytes, target: u64) {
         let log = self.facts.logs.get(topic).map_or(&[][..], Vec::as_slice);
         let known = log.iter().find(|meta| id_of(meta) == target);

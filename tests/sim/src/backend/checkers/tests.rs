@@ -266,7 +266,8 @@ fn a_handle_of_two_inboxes_and_one_refused_though_nobody_else_has_it_are_found()
     );
 }
 
-/// Deletes, at time 100, the envelopes that expire at 50. `left` then changes the second topic's remaining log.
+/// Deletes, at time 100, the envelopes that expire at 50. `left` then changes the second topic's remaining
+/// log.
 fn swept(left: impl Fn(&mut Vec<EnvelopeMeta>)) -> impl Fn(&mut History) {
     move |history| {
         history.logs[0].1.iter_mut().for_each(|meta| meta.expiry_ns = 50);

@@ -101,7 +101,8 @@ impl World {
         Some(wire::hinted(signed.encoded(), &membership, &this.agent))
     }
 
-    /// Reseals the messages from the member's engine so that the members in `away` cannot open them. `None` if there are none.
+    /// Reseals the messages from the member's engine so that the members in `away` cannot open them. `None`
+    /// if there are none.
     pub(super) fn seal_again(
         &mut self,
         member: usize,

@@ -1,7 +1,7 @@
 //! Publishes false hints and malformed short forms, and checks that no member acts on one.
 //!
-//! That needs only the secret of the topic, so there may be a forger although all members are honest. It sees a publish on its
-//! way, as it would with the operator's help. So a forgery arrives before the true message.
+//! That needs only the secret of the topic, so there may be a forger although all members are honest. It sees
+//! a publish on its way, as it would with the operator's help. So a forgery arrives before the true message.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -84,8 +84,8 @@ impl World {
         damaged
     }
 
-    /// Publishes a short form that every member can decrypt, in any member's name or beyond the membership. Its summary is
-    /// that of a recent message, and may be damaged.
+    /// Publishes a short form that every member can decrypt, in any member's name or beyond the membership.
+    /// Its summary is that of a recent message, and may be damaged.
     pub(super) fn forge_summary(&mut self, liar: usize, id: &ConversationId) {
         let membership = self.conversations[0].clone();
         let recent = self

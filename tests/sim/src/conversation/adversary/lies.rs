@@ -302,8 +302,8 @@ impl World {
         }
     }
 
-    /// Assembles and sends a record from the known and the Byzantine signatures, with or without votes. Prefers an
-    /// action that has enough signatures but is not known to be certified.
+    /// Assembles and sends a record from the known and the Byzantine signatures, with or without votes.
+    /// Prefers an action that has enough signatures but is not known to be certified.
     pub(super) fn show_late(&mut self, member: usize, conversation: &ConversationId) {
         let colluders = self.colluders();
         let all = self.members.len();

@@ -1,8 +1,9 @@
-//! Simulates Byzantine members. Each has real keys and runs a normal engine, but may withhold the engine's messages,
-//! seal them to only some members, and send arbitrary extra messages under false epochs.
+//! Simulates Byzantine members. Each has real keys and runs a normal engine, but may withhold the engine's
+//! messages, seal them to only some members, and send arbitrary extra messages under false epochs.
 //!
-//! All Byzantine members of a seed share their knowledge ([`pool`]) and one random plan, which ranges from silence to
-//! every attack at once. `lies`, `split`, `secrets` and `forgeries` implement the attacks, and `craft` builds their messages.
+//! All Byzantine members of a seed share their knowledge ([`pool`]) and one random plan, which ranges from
+//! silence to every attack at once. `lies`, `split`, `secrets` and `forgeries` implement the attacks, and
+//! `craft` builds their messages.
 
 mod craft;
 mod forgeries;
@@ -48,7 +49,8 @@ enum Mischief {
     ShowLate,
     /// Names wrong secrets, and asks for the right one.
     NameSecrets,
-    /// Publishes honest messages ahead of their senders, under false hints or damaged, and short forms that nobody signed.
+    /// Publishes honest messages ahead of their senders, under false hints or damaged, and short forms that
+    /// nobody signed.
     Forge,
 }
 
@@ -82,7 +84,8 @@ pub(super) struct Adversary {
     is_silent: bool,
     pool: Pool,
     bridge: Option<Bridge>,
-    /// Chooses the epochs of their own envelopes. It is separate from the run's source, so that it changes no other draw.
+    /// Chooses the epochs of their own envelopes. It is separate from the run's source, so that it changes no
+    /// other draw.
     epochs: Random,
 }
 
@@ -121,14 +124,16 @@ impl Adversary {
 }
 
 impl Adversary {
-    /// Lets their engines' messages through, so that posts are certified while an honest member is away. They still lie.
+    /// Lets their engines' messages through, so that posts are certified while an honest member is away. They
+    /// still lie.
     pub(super) fn cooperate(&mut self) {
         (self.withheld, self.sealed_away, self.holds_back) = (0, 0, false);
         self.mischief
             .retain(|kind| !matches!(kind, Mischief::Equivocate | Mischief::SplitLocks));
     }
 
-    /// Picks a false epoch: none, that of some nearby post, or one so high that the backend spares nothing else.
+    /// Picks a false epoch: none, that of some nearby post, or one so high that the backend spares nothing
+    /// else.
     fn false_epoch(&self) -> Epoch {
         match self.epochs.below(4) {
             0 => Epoch::NONE,
@@ -143,7 +148,8 @@ impl Adversary {
     }
 }
 
-/// The limit on all Byzantine members' extra messages: enough for every attack, few enough for the run to end.
+/// The limit on all Byzantine members' extra messages: enough for every attack, few enough for the run to
+/// end.
 const MISCHIEF_MAX: usize = 150;
 
 impl World {
@@ -200,8 +206,8 @@ impl World {
 
     /// Lets a Byzantine member read an envelope before its engine does.
     ///
-    /// The engine does not get the posts that the adversary made with its key. It would stop for good, and a stopped
-    /// engine is a weaker attacker.
+    /// The engine does not get the posts that the adversary made with its key. It would stop for good, and a
+    /// stopped engine is a weaker attacker.
     pub(super) fn intercept(&mut self, member: usize, delivered: &mut Delivered) {
         if self.history.honest[member] {
             return;

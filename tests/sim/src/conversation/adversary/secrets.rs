@@ -1,4 +1,5 @@
-//! Lies about a conversation's secret. Only one of the first two should be believed, but every Byzantine member tries.
+//! Lies about a conversation's secret. Only one of the first two should be believed, but every Byzantine
+//! member tries.
 
 use conclave_conversation::{
     binding::{
@@ -14,8 +15,8 @@ use crate::conversation::world::World;
 /// How often the victims are told the bridge's secret, so that the run ends.
 const LURES_MAX: usize = 20;
 
-/// A second topic for some honest members. The liar copies every envelope between the two topics, so the conversation
-/// seems to work. When the liar goes silent, the victims would be cut off.
+/// A second topic for some honest members. The liar copies every envelope between the two topics, so the
+/// conversation seems to work. When the liar goes silent, the victims would be cut off.
 pub(super) struct Bridge {
     liar: usize,
     victims: Vec<usize>,

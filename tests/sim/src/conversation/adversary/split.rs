@@ -1,5 +1,5 @@
-//! The split attack: shows two proposals at one head to different honest members, and has every Byzantine member sign
-//! both. One proposal can then be certified while some members have locked the other.
+//! The split attack: shows two proposals at one head to different honest members, and has every Byzantine
+//! member sign both. One proposal can then be certified while some members have locked the other.
 
 use conclave_conversation::{
     certificates::quorum,
@@ -34,7 +34,8 @@ impl World {
             .collect()
     }
 
-    /// Sends two proposals at the head. The first goes to enough honest members for a quorum with the Byzantine ones.
+    /// Sends two proposals at the head. The first goes to enough honest members for a quorum with the
+    /// Byzantine ones.
     pub(super) fn split_locks(&mut self, member: usize, conversation: &ConversationId) {
         let Some((record, anchor)) = self.tips.get(conversation).copied() else {
             return;

@@ -1,4 +1,5 @@
-//! Checks that no record has two successors that are certified at honest members, or that have enough votes to be.
+//! Checks that no record has two successors that are certified at honest members, or that have enough votes
+//! to be.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,8 +45,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
 
 /// Finds two successors that could both be certified if every Byzantine member voted for both.
 ///
-/// Skips GENESIS. An empty conversation restarts under each Router instance, and a GENESIS is unique because all
-/// members must sign it.
+/// Skips GENESIS. An empty conversation restarts under each Router instance, and a GENESIS is unique because
+/// all members must sign it.
 fn possible(history: &History) -> Vec<String> {
     let mut votes: BTreeMap<RecordHash, BTreeSet<usize>> = BTreeMap::new();
     for happened in history

@@ -1,6 +1,6 @@
-//! Checks that a feed delivers its messages in order and skips none, except those that the Router has dropped. After a
-//! crash or a load, a feed must resume at its durable cursor, even if later messages were already delivered. A new topic
-//! is read from its start.
+//! Checks that a feed delivers its messages in order and skips none, except those that the Router has
+//! dropped. After a crash or a load, a feed must resume at its durable cursor, even if later messages were
+//! already delivered. A new topic is read from its start.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,6 @@
-//! Checks that a start which relies on MACs ends exactly as the full check does, that it refuses every forged record, and
-//! that it signs nothing when it refuses. A refused start returns no step, so it cannot commit or send.
+//! Checks that a start which relies on MACs ends exactly as the full check does, that it refuses every forged
+//! record, and that it signs nothing when it refuses. A refused start returns no step, so it cannot commit or
+//! send.
 
 use crate::conversation::{
     damage::{Condition, Trial, Verdict},

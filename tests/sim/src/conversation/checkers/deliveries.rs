@@ -1,8 +1,8 @@
 //! Checks that each host receives every post of other members and none of its own.
 //!
-//! Deliveries must follow the order of local commits, and so each conversation's order. A lazy engine keeps only the
-//! latter. A post is delivered once per
-//! start of the endpoint, with the same token and bytes, until it is acknowledged.
+//! Deliveries must follow the order of local commits, and so each conversation's order. A lazy engine keeps
+//! only the latter. A post is delivered once per start of the endpoint, with the same token and bytes, until
+//! it is acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,8 @@ struct Given {
     certified: BTreeSet<RecordHash>,
     /// The tokens whose acknowledgment is durable.
     accepted: BTreeSet<DeliveryToken>,
-    /// The last sequence number since the endpoint was opened: of each conversation if the engine is lazy, or else of all.
+    /// The last sequence number since the endpoint was opened: of each conversation if the engine is lazy, or
+    /// else of all.
     last: BTreeMap<Option<ConversationId>, u64>,
 }
 

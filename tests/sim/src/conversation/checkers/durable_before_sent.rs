@@ -1,5 +1,6 @@
-//! Checks that an honest member sends a message only after the envelope and its basis are durable: the intent, the
-//! lock, the staged record, the candidate, or the statement itself. A vote must also follow the member's own copy.
+//! Checks that an honest member sends a message only after the envelope and its basis are durable: the
+//! intent, the lock, the staged record, the candidate, or the statement itself. A vote must also follow the
+//! member's own copy.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Checks that on one topic equal content gives an equal envelope, also after a restart, and other content another nonce.
-//! A repeated invitation must be new content, or the Router would not deliver it again.
+//! Checks that on one topic equal content gives an equal envelope, also after a restart, and other content
+//! another nonce. A repeated invitation must be new content, or the Router would not deliver it again.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Checks that a recovering conversation sends no posts or notices and signs no actions. Only catch-up, re-anchor and
-//! staged-successor messages are allowed.
+//! Checks that a recovering conversation sends no posts or notices and signs no actions. Only catch-up,
+//! re-anchor and staged-successor messages are allowed.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Checks that without faults a post among known agents takes its usual virtual time, whatever strangers send.
+//! Checks that without faults a post among known agents takes its usual virtual time, whatever strangers
+//! send.
 
 use std::collections::BTreeMap;
 

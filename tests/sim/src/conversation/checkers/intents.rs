@@ -1,5 +1,5 @@
-//! Checks that a bound post is never lost: it is durable when the host is notified, and is certified or still bound at
-//! the end. Also checks that a send succeeds only after its certified record is durable.
+//! Checks that a bound post is never lost: it is durable when the host is notified, and is certified or still
+//! bound at the end. Also checks that a send succeeds only after its certified record is durable.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Checks that nobody is cut off. A member that has signed never moves to another topic, and still reads its topic at
-//! the end. No member reads two conversations on one topic: a client has one reader for each topic.
+//! Checks that nobody is cut off. A member that has signed never moves to another topic, and still reads its
+//! topic at the end. No member reads two conversations on one topic: a client has one reader for each topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 

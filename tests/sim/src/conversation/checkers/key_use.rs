@@ -1,4 +1,5 @@
-//! Checks that an endpoint stops for good when a copy of its store has posted, and that nothing else makes it say so.
+//! Checks that an endpoint stops for good when a copy of its store has posted, and that nothing else makes it
+//! say so.
 
 use super::honest_events;
 use crate::conversation::history::{Event, History};

@@ -1,8 +1,8 @@
-//! Checks that honest members make progress by themselves: if all are honest and return with their stores, every sent
-//! post is certified at every member, without a restart of the Router. Endpoints may restart.
+//! Checks that honest members make progress by themselves: if all are honest and return with their stores,
+//! every sent post is certified at every member, without a restart of the Router. Endpoints may restart.
 //!
-//! `progress` asks for less. It lets the Router restart at the end, which releases every lock, but the backend never
-//! does that by itself.
+//! `progress` asks for less. It lets the Router restart at the end, which releases every lock, but the
+//! backend never does that by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Checks the message counts of a run without faults: `2 + 3n` per post, `1 + 3n` per GENESIS, and 2 for each further
-//! proposal at the same head (1 for a GENESIS). No post has more than one notice.
+//! Checks the message counts of a run without faults: `2 + 3n` per post, `1 + 3n` per GENESIS, and 2 for each
+//! further proposal at the same head (1 for a GENESIS). No post has more than one notice.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! The invariants that every history must satisfy, one per file.
 //!
-//! A checker cannot see inside the engines. It reads only the [`History`]: commits, sent messages, deliveries, and the
-//! final contents of the stores.
+//! A checker cannot see inside the engines. It reads only the [`History`]: commits, sent messages,
+//! deliveries, and the final contents of the stores.
 
 mod agreement;
 mod author_order;
@@ -114,7 +114,8 @@ pub(super) fn check(history: &History) -> Vec<Violation> {
         .collect()
 }
 
-/// Names the checkers that fail with more than `f` Byzantine members. Such failures are allowed, but reported.
+/// Names the checkers that fail with more than `f` Byzantine members. Such failures are allowed, but
+/// reported.
 pub(super) fn failing_beyond_f(history: &History) -> Vec<&'static str> {
     if history.byzantine() <= faults(history.honest.len()) {
         return Vec::new();

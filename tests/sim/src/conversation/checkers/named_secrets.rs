@@ -1,5 +1,5 @@
-//! Checks that only the first two members can name a secret: if both are honest, nobody reads a wrong topic, not even
-//! for a moment.
+//! Checks that only the first two members can name a secret: if both are honest, nobody reads a wrong topic,
+//! not even for a moment.
 
 use super::honest_events;
 use crate::conversation::history::{Event, History, short};

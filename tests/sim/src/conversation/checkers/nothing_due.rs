@@ -1,5 +1,6 @@
-//! Checks that a lazy engine overlooks no work. Whenever all members are idle, a whole start that reads every topic may only
-//! repeat messages. Without this check, a restart of the peers at the end would bring such work back unnoticed.
+//! Checks that a lazy engine overlooks no work. Whenever all members are idle, a whole start that reads every
+//! topic may only repeat messages. Without this check, a restart of the peers at the end would bring such
+//! work back unnoticed.
 
 use crate::conversation::history::{Event, History, short};
 

@@ -1,5 +1,6 @@
-//! Checks that below four members no post is certified before one that its author had received. A lie or a lost notice can
-//! change that order, so such runs are left out. `progress` checks that nobody waits for ever.
+//! Checks that below four members no post is certified before one that its author had received. A lie or a
+//! lost notice can change that order, so such runs are left out. `progress` checks that nobody waits for
+//! ever.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Checks that among honest members every beginning ends in one GENESIS, however many of them begin. Without faults,
-//! nothing has to restart for that.
+//! Checks that among honest members every beginning ends in one GENESIS, however many of them begin. Without
+//! faults, nothing has to restart for that.
 
 use std::collections::BTreeSet;
 

@@ -20,7 +20,8 @@ use conclave_crypto::{AgentId, RouterInstanceId};
 
 use crate::conversation::history::{Event, History, Said, Slot, short};
 
-/// The slot in which a member votes once: a predecessor and an anchor, or `None` for GENESIS under any anchor.
+/// The slot in which a member votes once: a predecessor and an anchor, or `None` for GENESIS under any
+/// anchor.
 type Succession = (ConversationId, Option<(RecordHash, AnchorHash)>);
 
 fn succession(slot: &Slot) -> Succession {

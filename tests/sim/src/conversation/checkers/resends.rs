@@ -1,5 +1,6 @@
-//! Checks that a proposal is resent no more often than the schedule allows per start of the endpoint, and that each
-//! copy follows the certified record of the head it extends. A newly named secret starts the schedule again on its topic.
+//! Checks that a proposal is resent no more often than the schedule allows per start of the endpoint, and
+//! that each copy follows the certified record of the head it extends. A newly named secret starts the
+//! schedule again on its topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +33,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 *lives.entry(member).or_default() += 1;
                 continue;
             }
-            // Not `Event::Reads`: while a quota is used up, a member proposes on a topic that it does not read.
+            // Not `Event::Reads`: while a quota is used up, a member proposes on a topic that it does not
+            // read.
             Event::Durable(transitions) => {
                 for transition in transitions {
                     if let Transition::WatchConversation(watch) = transition

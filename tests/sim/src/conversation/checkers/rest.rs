@@ -1,5 +1,6 @@
-//! Checks that a load alone sends nothing. A conversation that was evicted with nothing to do stays silent until it gets an
-//! envelope, the owner's post or choice, or a reason to recover. After a day it may also nudge.
+//! Checks that a load alone sends nothing. A conversation that was evicted with nothing to do stays silent
+//! until it gets an envelope, the owner's post or choice, or a reason to recover. After a day it may also
+//! nudge.
 
 use std::collections::BTreeSet;
 

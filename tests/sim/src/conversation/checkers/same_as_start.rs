@@ -1,5 +1,5 @@
-//! Checks that a lazy engine knows what a whole start on the same store would: of each loaded conversation, of each summary,
-//! and of each party's usage.
+//! Checks that a lazy engine knows what a whole start on the same store would: of each loaded conversation,
+//! of each summary, and of each party's usage.
 
 use crate::conversation::history::{Event, History};
 

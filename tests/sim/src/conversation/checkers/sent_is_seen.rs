@@ -1,5 +1,6 @@
-//! Checks that members who never overlap see every sent post at their next visit. A post is *sent* once its author has
-//! left a conversation in which it could send. That ends when the Router loses the notice: the author must then come again.
+//! Checks that members who never overlap see every sent post at their next visit. A post is *sent* once its
+//! author has left a conversation in which it could send. That ends when the Router loses the notice: the
+//! author must then come again.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Checks that no flood makes a member drop a conversation in which it has signed. It could then sign a second GENESIS
-//! under the same anchor, which `own_votes` would find.
+//! Checks that no flood makes a member drop a conversation in which it has signed. It could then sign a
+//! second GENESIS under the same anchor, which `own_votes` would find.
 
 use std::collections::BTreeSet;
 

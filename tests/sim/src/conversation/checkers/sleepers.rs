@@ -1,5 +1,5 @@
-//! Checks that programs which sleep finish every post, and then fall silent. Without a lost webhook or message they need no
-//! daily alarm for that.
+//! Checks that programs which sleep finish every post, and then fall silent. Without a lost webhook or
+//! message they need no daily alarm for that.
 
 use crate::conversation::{
     history::{Cause, Event, History, short},

@@ -1,6 +1,6 @@
-//! Checks the certificates at honest members. A GENESIS needs all members' signatures, and a POST needs a quorum that
-//! includes its author. Each record and each re-anchor needs a quorum of votes. A lock moves only together with a quorum
-//! of signatures.
+//! Checks the certificates at honest members. A GENESIS needs all members' signatures, and a POST needs a
+//! quorum that includes its author. Each record and each re-anchor needs a quorum of votes. A lock moves only
+//! together with a quorum of signatures.
 
 use std::collections::BTreeSet;
 

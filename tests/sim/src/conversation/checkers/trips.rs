@@ -1,5 +1,6 @@
 //! Checks what a post costs on a steady link while no other post is under way: its exact number of trips, its
-//! publishes, and its commits (decision 0032). Virtual time has no work in it, so every delay is the protocol's.
+//! publishes, and its commits (decision 0032). Virtual time has no work in it, so every delay is the
+//! protocol's.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Checks that a start from an undamaged store verifies only the last few records of each conversation. So the MAC that
-//! the engine extends while it runs must cover all older records, and must match their rows.
+//! Checks that a start from an undamaged store verifies only the last few records of each conversation. So
+//! the MAC that the engine extends while it runs must cover all older records, and must match their rows.
 
 use crate::conversation::{
     damage::{Condition, Verdict},

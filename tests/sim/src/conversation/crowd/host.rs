@@ -1,7 +1,8 @@
-//! Hosts the lazy engine as an `AgentObject` does: passes on webhooks, subscribes to topics, sweeps, unloads the cache,
-//! and sets the alarm. Start at `World::on_call`.
+//! Hosts the lazy engine as an `AgentObject` does: passes on webhooks, subscribes to topics, sweeps, unloads
+//! the cache, and sets the alarm. Start at `World::on_call`.
 //!
-//! It sweeps only after something that no webhook reports. A regular sweep would hide the work that the engine forgets.
+//! It sweeps only after something that no webhook reports. A regular sweep would hide the work that the
+//! engine forgets.
 
 use std::collections::BTreeSet;
 

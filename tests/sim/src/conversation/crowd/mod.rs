@@ -1,5 +1,5 @@
-//! Gives one lazy program that sleeps a crowd of peers, and far fewer cache slots than conversations (decision 0074). Start at
-//! `run`.
+//! Gives one lazy program that sleeps a crowd of peers, and far fewer cache slots than conversations
+//! (decision 0074). Start at `run`.
 //!
 //! - `host`: does what an `AgentObject` does around the lazy engine;
 //! - `twin`: opens a whole engine on a copy of the store, for the checkers to compare.
@@ -85,8 +85,8 @@ pub(super) fn build(seed: u64, random: Random, members: usize, mut rates: Rates,
         })
         .collect();
     members[AGENT].policy = draw_policy(&random);
-    // A peer's resends would bring back most work that the agent forgets. So the peers often suppress resends like programs
-    // that sleep, unless something may take their messages from the topic.
+    // A peer's resends would bring back most work that the agent forgets. So the peers often suppress resends
+    // like programs that sleep, unless something may take their messages from the topic.
     let keeps_all = rates.of(Fault::Restart) == 0 && rates.of(Fault::Forget) == 0;
     if keeps_all && random.chance(700) {
         members.iter_mut().for_each(|member| member.policy.sleeps = true);

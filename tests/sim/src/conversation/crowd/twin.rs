@@ -1,4 +1,5 @@
-//! Opens a *twin*, which is a whole engine on a copy of the lazy member's store, and records how the two differ.
+//! Opens a *twin*, which is a whole engine on a copy of the lazy member's store, and records how the two
+//! differ.
 
 use std::collections::VecDeque;
 
@@ -55,8 +56,8 @@ impl World {
         let lazy = self.lazy_engine();
         let summaries = self.summaries();
         let mut pairs = Vec::new();
-        // An entry keeps its charges until its next load, even if its beginner has become known or blocked. In a known
-        // agent's group, the same goes for each author.
+        // An entry keeps its charges until its next load, even if its beginner has become known or blocked.
+        // In a known agent's group, the same goes for each author.
         let is_of_known = |charge: &UsageRow| {
             let mut known = twin.contacts().filter(|view| view.standing == Standing::Known);
             charge.unanswered_bytes == 0 && known.any(|view| Some(Party::of(view.card)) == charge.party)
@@ -100,8 +101,8 @@ impl World {
         }
     }
 
-    /// Lets the twin read every topic once all members are idle, and records the work that it finds. Then waits for the
-    /// conversations that are quarantined. Returns false if they never come to rest.
+    /// Lets the twin read every topic once all members are idle, and records the work that it finds. Then
+    /// waits for the conversations that are quarantined. Returns false if they never come to rest.
     pub(in crate::conversation) fn look_for_work(&mut self, inputs_max: u64) -> bool {
         let summaries = self.summaries();
         let is_quarantined = |row: &&SummaryRow| row.due.is_some_and(|due| due.tries > 0 && due.at_ms > 0);

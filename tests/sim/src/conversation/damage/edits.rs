@@ -134,7 +134,8 @@ impl Editor<'_> {
             RecordEdit::FlipVote => flip_statement(&mut packed.votes, random),
             RecordEdit::FlipContent => {
                 let (PackedAction::Post(bytes) | PackedAction::Text(bytes)) = &mut packed.action;
-                // Most other bits would break the encoding or the chain, which a start checks without any MAC.
+                // Most other bits would break the encoding or the chain, which a start checks without any
+                // MAC.
                 let text = bytes.windows(5).position(|bytes| bytes == b"post ");
                 match text.filter(|_| random.chance(700)) {
                     Some(index) => bytes[index] ^= 1,
@@ -209,7 +210,8 @@ impl Editor<'_> {
         Some(state.mac.records)
     }
 
-    /// Compares the damaged records with the true ones. This verifies nothing, so it shares no mistake with the engine.
+    /// Compares the damaged records with the true ones. This verifies nothing, so it shares no mistake with
+    /// the engine.
     fn is_forged(&self, rows: &Snapshot) -> bool {
         let Ok(found) = rows.rows::<CertifiedRecordRow>() else {
             return true;

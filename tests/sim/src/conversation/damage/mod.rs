@@ -1,8 +1,8 @@
-//! Damages copies of a member's store before it starts, and opens each copy twice: as usual, and with the full check
-//! (decision 0085). Start at `World::try_starts`.
+//! Damages copies of a member's store before it starts, and opens each copy twice: as usual, and with the
+//! full check (decision 0085). Start at `World::try_starts`.
 //!
-//! The member itself starts from its undamaged store, and this module has its own random numbers. So damage changes nothing
-//! else in a run.
+//! The member itself starts from its undamaged store, and this module has its own random numbers. So damage
+//! changes nothing else in a run.
 
 mod edits;
 
@@ -22,10 +22,12 @@ use self::edits::Editor;
 use super::{member::Bytes, world::World};
 use crate::random::Random;
 
-/// How many damaged copies precede a start, if a MAC covers any record. Any other store with records gets one.
+/// How many damaged copies precede a start, if a MAC covers any record. Any other store with records gets
+/// one.
 const COPIES: usize = 6;
 
-/// The most starts that one member tries with the same records. A program that sleeps starts hundreds of times.
+/// The most starts that one member tries with the same records. A program that sleeps starts hundreds of
+/// times.
 const REPEATS_MAX: usize = 2;
 
 /// How a start ended.
@@ -139,7 +141,8 @@ impl World {
         let at_us = self.now_us;
         let now_ms = self.members[member].clock(self.now_us);
         let mut try_with = |rows: &Snapshot, condition| {
-            // The cache of decoded messages spares the second start a few verifications. That must not be the full check.
+            // The cache of decoded messages spares the second start a few verifications. That must not be the
+            // full check.
             let [full, usual] = [true, false].map(|verify_all| {
                 let local = local.clone();
                 start(Local { verify_all, ..local }, rows, now_ms)
