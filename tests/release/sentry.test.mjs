@@ -38,7 +38,8 @@ export const Assistant = wrap(
       return super.onMessage(message, context);
     }
 
-    // Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the second's opened.
+    // Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when
+    // the second's opened.
     async reload() {
       let hasClosed = false;
       await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));

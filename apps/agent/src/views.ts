@@ -35,7 +35,7 @@ export interface ContentView {
   /** The data parts, if there are any. */
   readonly data?: readonly JsonValue[];
   readonly files?: readonly FileView[];
-  /** When the post was written and which posts its author had seen. This is only the author's claim. */
+  /** When the post was written and which posts had reached its author. This is only the author's claim. */
   readonly context?: PostContext;
 }
 

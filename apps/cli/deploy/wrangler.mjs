@@ -30,8 +30,9 @@ export class Wrangler {
   /**
    * Runs a wrangler command on the user's terminal, or captures its output if `quiet` is set. `records` is wrangler's
    * machine-readable output.
-   * @returns {Promise<{ code: number, stdout: string, stderr: string, records: { code?: number, targets?: string[] }[]
-   *   }>}
+   * @returns {Promise<{
+   *   code: number, stdout: string, stderr: string, records: { code?: number, targets?: string[] }[],
+   * }>}
    */
   async run(/** @type {string[]} */ words, { quiet = false } = {}) {
     const report = path.join(this.#folder, "report.jsonl");

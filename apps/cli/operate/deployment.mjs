@@ -13,27 +13,52 @@ const APP_PREFIX = "/conclave";
 const OWN_ANSWER = "conclave-operator";
 
 /**
- * @typedef {{ name: string, state: string, bytes: number | null, error: string | null, reshardTo?: number,
- *   isAbortingReshard?: true, archive?: { bytes: number, advice: string[], needsMoreShards?: boolean } }} ObjectStatus
- * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string |
- *   null, lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving:
- *   boolean, error: string | null, objects: ObjectStatus[], settings: [label: string, text: string][] }} Status
- * @typedef {{ backup: string, identifier: string, shards: number, version: string, takenMs: number, schemaVersions:
- *   Record<string, number>, objects: string[], hasFiles: boolean, registry?: { firstKey: string, isPinned: boolean } }}
- *   Snapshot
+ * @typedef {{
+ *   name: string, state: string, bytes: number | null, error: string | null, reshardTo?: number,
+ *   isAbortingReshard?: true, archive?: { bytes: number, advice: string[], needsMoreShards?: boolean },
+ * }} ObjectStatus
+ * @typedef {{
+ *   identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
+ *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
+ *   error: string | null, objects: ObjectStatus[], settings: [label: string, text: string][],
+ * }} Status
+ * @typedef {{
+ *   backup: string, identifier: string, shards: number, version: string, takenMs: number,
+ *   schemaVersions: Record<string, number>, objects: string[], hasFiles: boolean,
+ *   registry?: { firstKey: string, isPinned: boolean },
+ * }} Snapshot
  * @typedef {{ name: string, state: string, registeredMs: number, openedMs: number, retiredMs: number | null }} Device
  * @typedef {{ envelopes: number, bytes: number }} Usage
- * @typedef {{ "status": Status, "largest-topics": { topics: (Usage & { topic: string })[], scanned: number, cursor:
- *   unknown }, "largest-callers": { callers: (Usage & { caller: string })[] }, "delete-topic": { deleted: number,
- *   cursor: unknown }, "delete-file": { deleted: number }, "suspend-name": { changed: boolean }, "resume-name": {
- *   changed: boolean }, "suspend-caller": { changed: boolean }, "resume-caller": { changed: boolean }, "suspended": {
- *   names: string[], callers: string[] }, "devices": { devices: Device[], hasMore: boolean }, "retire-device": {
- *   changed: boolean }, "retire-user": { devices: string[], next: string | null }, "erase-user": { devices: number,
- *   wasSuspended: boolean }, "name-token": { token: string }, "rotate-key": { key: string, signsFromMs: number },
- *   "backup-begin": Snapshot, "backup-page": { sha256: string, cursor: string | null }, "backup-end": unknown,
- *   "restore-begin": { restore: string }, "restore-piece": unknown, "restore-page": unknown, "restore-finish": {
- *   routerInstance: string }, "reshard": { id?: string, pausedMs?: number } & ({ stage: "copying", bytes: number }
- *     | { stage: "catching-up" | "paused", changes: number } | { stage: "pruning", deleted: number } | { stage: "done" }),
+ * @typedef {{
+ *   "status": Status,
+ *   "largest-topics": { topics: (Usage & { topic: string })[], scanned: number, cursor: unknown },
+ *   "largest-callers": { callers: (Usage & { caller: string })[] },
+ *   "delete-topic": { deleted: number, cursor: unknown },
+ *   "delete-file": { deleted: number },
+ *   "suspend-name": { changed: boolean },
+ *   "resume-name": { changed: boolean },
+ *   "suspend-caller": { changed: boolean },
+ *   "resume-caller": { changed: boolean },
+ *   "suspended": { names: string[], callers: string[] },
+ *   "devices": { devices: Device[], hasMore: boolean },
+ *   "retire-device": { changed: boolean },
+ *   "retire-user": { devices: string[], next: string | null },
+ *   "erase-user": { devices: number, wasSuspended: boolean },
+ *   "name-token": { token: string },
+ *   "rotate-key": { key: string, signsFromMs: number },
+ *   "backup-begin": Snapshot,
+ *   "backup-page": { sha256: string, cursor: string | null },
+ *   "backup-end": unknown,
+ *   "restore-begin": { restore: string },
+ *   "restore-piece": unknown,
+ *   "restore-page": unknown,
+ *   "restore-finish": { routerInstance: string },
+ *   "reshard": { id?: string, pausedMs?: number } & (
+ *     | { stage: "copying", bytes: number }
+ *     | { stage: "catching-up" | "paused", changes: number }
+ *     | { stage: "pruning", deleted: number }
+ *     | { stage: "done" }
+ *   ),
  *   "abort-reshard": { aborted: boolean },
  * }} Responses
  */

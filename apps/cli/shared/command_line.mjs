@@ -14,8 +14,9 @@ export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
  * if optional. `more` is the name of any further arguments. `run` may return an exit code.
  * @template {Record<string, Option>} const Options
  * @param {{ about: string, argument?: string, more?: string, options: Options, details: string }} description
- * @param {(values: ReturnType<typeof parse<Options>>["values"], argument: string, more: string[]) => Promise<number |
- *   void>} run
+ * @param {(
+ *   values: ReturnType<typeof parse<Options>>["values"], argument: string, more: string[],
+ * ) => Promise<number | void>} run
  * @returns {(program: string, words: string[]) => Promise<number>}
  */
 export function defineCommand({ about, argument, more, options, details }, run) {

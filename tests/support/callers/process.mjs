@@ -1,7 +1,9 @@
 // A caller in a child process, controlled through lines of JSON.
 //
-//     Input:  {"call": 1, "begin": {"path", "timeoutMs"?, "headers"?}, "send"?: base64, "halfClose"?: true, "cancel"?: true}
-//     Output: {"call": 1, "headers": {…}} · {"call": 1, "message": base64} · {"call": 1, "end": {"code", "text", "details"}}
+//     Input:  {"call": 1, "begin": {"path", "timeoutMs"?, "headers"?},
+//              "send"?: base64, "halfClose"?: true, "cancel"?: true}
+//     Output: {"call": 1, "headers": {…}} · {"call": 1, "message": base64} ·
+//             {"call": 1, "end": {"code", "text", "details"}}
 
 /** @import { Handle, Listener, Options } from "./call.mjs" */
 import { spawn } from "node:child_process";

@@ -12,8 +12,9 @@ import { fileURLToPath } from "node:url";
 /** @typedef {{ keys: string[][], attempts: Attempt[] }} Publish The same bytes, sent once for each attempt. */
 /**
  * A query that was answered.
- * @typedef {{ invoked: number, returned: number, positions: Positions, limit: number, metas: Meta[], hasMore: boolean
- *   }} Query
+ * @typedef {{
+ *   invoked: number, returned: number, positions: Positions, limit: number, metas: Meta[], hasMore: boolean,
+ * }} Query
  */
 /**
  * One connection of a stream.

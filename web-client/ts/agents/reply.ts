@@ -40,8 +40,8 @@ export class Replier {
   }
 
   /**
-   * Stores the reply for sending, or an apology if the reply is invalid. Idempotent. Throws only if a retry may
-   * succeed.
+   * Stores the reply for sending, or an apology if the reply is invalid. Idempotent. Drops the reply on
+   * `blocked` or `forgotten`, and rethrows any other error so that the caller can retry.
    */
   async send(attempt: Attempt): Promise<void> {
     while (this.#pending !== undefined) {

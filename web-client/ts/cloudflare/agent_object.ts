@@ -44,7 +44,7 @@ const IDENTITY_KEY = "conclave.identity";
 const SIGNING_KEY_BYTES = 32;
 
 /**
- * The longest that one alarm handler runs before the next alarm takes over. The runtime kills a handler after 15
+ * How long one alarm handler keeps polling before the next alarm takes over. The runtime kills a handler after 15
  * minutes.
  */
 const ALARM_MS_MAX = 300_000;

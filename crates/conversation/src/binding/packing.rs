@@ -6,7 +6,7 @@
 //! | bytes | content |
 //! | - | - |
 //! | 1 | `0x80` |
-//! | 2 + n, three times | a length, big-endian, and one of the [`LAYERS`] with its base64url string left empty |
+//! | 2 + n, three times | a big-endian length, and one of the [`LAYERS`] with an empty base64url string |
 //! | the rest | the ciphertext |
 
 use conclave_crypto::base64url;

@@ -191,7 +191,12 @@ function Section({
  * @example
  * ```tsx
  * const [address, setAddress] = useState<Address>();
- * return <><ConversationList selected={address} onSelect={setAddress} /><Chat address={address} onSelect={setAddress} /></>;
+ * return (
+ *   <>
+ *     <ConversationList selected={address} onSelect={setAddress} />
+ *     <Chat address={address} onSelect={setAddress} />
+ *   </>
+ * );
  * ```
  */
 export function ConversationList(props: ConversationListProps): ReactNode {

@@ -339,7 +339,7 @@ const COMPOSER = `
 .conclave-unsent > p { max-height: 2.9em; line-height: 1.45; overflow: hidden; white-space: pre-wrap; }
 .conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }
 .conclave-unsent[data-state="failed"] { border-color: var(--_danger); }
-/* Most posts reach the timeline within milliseconds, so mimic a timeline row at first and avoid flashing the buttons. */
+/* Most posts reach the timeline within milliseconds, so look like a timeline row at first, without buttons. */
 .conclave-unsent[data-state="sending"] { animation: conclave-like-row 0s 0.4s backwards; }
 .conclave-unsent[data-state="sending"] > .conclave-buttons { animation: conclave-late 0s 0.4s backwards; }
 @keyframes conclave-like-row { from { gap: 0; width: fit-content; max-width: 32rem; margin-inline-start: auto; padding-inline: 0.875rem; border-radius: calc(2.25 * var(--_radius)); } }

@@ -163,7 +163,7 @@ export function readFiles(content: Content): FilePart[] {
  * @example
  * ```ts
  * const { context } = readContent(message.content);
- * console.log(contentText(message.content), context ? `dated ${new Date(context.at)} by its author` : "without a date");
+ * console.log(contentText(message.content), context ? `dated ${new Date(context.at)} by its author` : "undated");
  * ```
  */
 export function readContent(content: Content): ContentReading {
