@@ -70,7 +70,7 @@ fn error(key: &str, reason: impl fmt::Display) -> ConfigurationError {
     }
 }
 
-/// The URL of a JSON Web Key Set. It may contain a secret, so `Debug` shows only the origin.
+/// The URL of a JSON Web Key Set. It may contain a secret, so `Debug` does not show it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JwksUrl(HttpUrl);
 

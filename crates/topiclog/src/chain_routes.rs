@@ -109,7 +109,9 @@ mod tests {
     #[test]
     fn a_nodes_url_shows_in_no_debug_output() {
         let mut routes = ChainRoutes::default();
-        routes.set(1, "https://node.example/secret").expect("a URL");
+        routes
+            .set(1, "https://secret.node.example/secret")
+            .expect("a URL");
         assert!(!format!("{routes:?}").contains("secret"));
     }
 

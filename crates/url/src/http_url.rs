@@ -9,7 +9,8 @@ pub const URL_CHARS_MAX: usize = 2_048;
 
 /// An absolute `http` or `https` URL without credentials, kept exactly as it was written.
 ///
-/// The path and query may contain a secret such as an API key, so `Debug` shows only the origin.
+/// Any part of it may contain a secret, even the host (some providers put an API key there), so `Debug` shows
+/// none of it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct HttpUrl {
     text: String,
@@ -64,7 +65,7 @@ impl HttpUrl {
         &self.text
     }
 
-    /// Returns the scheme, host and port, which are safe to log.
+    /// Returns the scheme, host and port.
     #[must_use]
     pub fn origin(&self) -> &Origin {
         &self.origin
@@ -80,7 +81,7 @@ impl HttpUrl {
 
 impl fmt::Debug for HttpUrl {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "HttpUrl({}/…)", self.origin)
+        out.write_str("HttpUrl(…)")
     }
 }
 
@@ -93,7 +94,7 @@ mod tests {
         let url = HttpUrl::parse("https://App.example:443/a/../ü?b=1@2#c").unwrap();
         assert_eq!(url.expose(), "https://App.example:443/a/../ü?b=1@2#c");
         assert_eq!(url.after_origin(), "/a/../ü?b=1@2#c");
-        assert_eq!(format!("{url:?}"), "HttpUrl(https://app.example/…)");
+        assert_eq!(format!("{url:?}"), "HttpUrl(…)");
     }
 
     // PUSH-253

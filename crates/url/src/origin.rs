@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-use url::{Host, ParseError, Url};
+use url::{Host, Url};
 
 use crate::UrlError;
 
@@ -34,44 +34,47 @@ impl Origin {
     /// Returns the origin of an absolute URL and the text that follows it, which is empty or starts with `/`,
     /// `?` or `#`.
     pub(crate) fn split(text: &str) -> Result<(Self, &str), UrlError> {
-        let url = Url::parse(text).map_err(|error| match error {
-            ParseError::RelativeUrlWithoutBase => UrlError::Scheme,
-            _ => UrlError::Authority,
-        })?;
-        if !url.username().is_empty() || url.password().is_some() {
-            return Err(UrlError::Credentials);
-        }
-        let host = match url.host().ok_or(UrlError::Scheme)? {
-            Host::Domain(name) if !is_domain_name(name) => return Err(UrlError::Authority),
-            Host::Domain(name) => Host::Domain(name.to_ascii_lowercase()),
-            address => address.to_owned(),
-        };
-        if url.port() == Some(0) {
-            return Err(UrlError::Authority);
-        }
-        let origin = Self {
-            scheme: url.scheme().to_owned(),
-            host,
-            port: url.port(),
-        };
-        let rest = origin.strip_from(text, url.port_or_known_default())?;
-        Ok((origin, rest))
+        let (scheme, rest) = text.split_once("://").ok_or(UrlError::Scheme)?;
+        let (authority, rest) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+        Ok((Self::from_parts(scheme, authority)?, rest))
     }
 
-    /// Removes this origin from the start of `text`. Fails unless `text` spells it in the standard way, apart
-    /// from the case of the host and an explicit default port.
-    fn strip_from<'a>(&self, text: &'a str, port: Option<u16>) -> Result<&'a str, UrlError> {
-        let scheme = format!("{}://", self.scheme);
-        let rest = text.strip_prefix(&scheme).ok_or(UrlError::Scheme)?;
-        let (authority, rest) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-        let is_bare_host = authority.eq_ignore_ascii_case(&self.host.to_string());
-        let is_host_and_port =
-            port.is_some_and(|port| authority.eq_ignore_ascii_case(&format!("{}:{port}", self.host)));
-        if is_bare_host || is_host_and_port {
-            Ok(rest)
-        } else {
-            Err(UrlError::Authority)
+    /// Parses the text before `://`, and the host and port that follow it.
+    fn from_parts(scheme: &str, authority: &str) -> Result<Self, UrlError> {
+        if authority.contains('@') {
+            return Err(UrlError::Credentials);
         }
+        // The parser would decode escapes and map Unicode, so reject both before it sees them.
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte);
+        if !authority.bytes().all(is_plain) {
+            return Err(UrlError::Authority);
+        }
+        if !scheme
+            .bytes()
+            .all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'+' | b'-' | b'.'))
+        {
+            return Err(UrlError::Scheme);
+        }
+        let url = Url::parse(&format!("{scheme}://{}", authority.to_ascii_lowercase()))
+            .map_err(|_| UrlError::Authority)?;
+        let host = url.host().ok_or(UrlError::Authority)?.to_owned();
+
+        // The parser also normalises hosts such as `127.1`, so require the spelling that it would produce.
+        let is_standard = authority.eq_ignore_ascii_case(&host.to_string())
+            || url
+                .port_or_known_default()
+                .is_some_and(|port| authority.eq_ignore_ascii_case(&format!("{host}:{port}")));
+        // The hosts of other schemes are not domain names. Electron apps, for example, use `app://.`.
+        let has_invalid_name =
+            matches!(scheme, "http" | "https") && url.domain().is_some_and(|name| !is_domain_name(name));
+        if !is_standard || has_invalid_name || url.port() == Some(0) {
+            return Err(UrlError::Authority);
+        }
+        Ok(Self {
+            scheme: scheme.to_owned(),
+            host,
+            port: url.port(),
+        })
     }
 
     /// Returns the scheme, in lower case and without `://`.
@@ -177,6 +180,7 @@ mod tests {
             ("https://xn--bcher-kva.example?a", "https://xn--bcher-kva.example"),
             ("http://[2001:DB8::1]:8080/", "http://[2001:db8::1]:8080"),
             ("capacitor://LocalHost", "capacitor://localhost"),
+            ("app://./index.html", "app://."),
         ] {
             assert_eq!(Origin::of(url).unwrap().to_string(), expected);
         }
@@ -196,11 +200,11 @@ mod tests {
             "localhost.",
             "a..example",
             "a%2eexample",
-            "bücher.example",
+            "Bücher.example",
+            "B%C3%BCcher.example",
             "a\t.example",
             "a~b.example",
             "evil.test\\.example",
-            "@app.example",
             "[0:0:0:0:0:0:0:1]",
             "[::1",
             "[::1]x",
@@ -228,6 +232,7 @@ mod tests {
             ("HTTPS://app.example", UrlError::Scheme),
             (" https://app.example", UrlError::Scheme),
             ("https://localhost@app.example", UrlError::Credentials),
+            ("https://@app.example", UrlError::Credentials),
             ("https://:password@app.example", UrlError::Credentials),
         ] {
             assert_eq!(Origin::of(url), Err(expected), "{url}");
