@@ -321,8 +321,8 @@ function canonical({ name }: Endpoint, address: Address): Address {
 }
 
 /**
- * Returns up to `limit` registered agents whose name contains `query`. An exact match is always found, even if there
- * are too many agents to scan.
+ * Returns up to `limit` registered agents whose name contains `query`. An exact match is looked up separately, so it
+ * can be found even if there are too many agents to scan.
  */
 export async function findAgents(endpoint: Endpoint, query: string, limit: number) {
   const part = query.toLowerCase().replace(/^agent:/, "");

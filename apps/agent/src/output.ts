@@ -9,7 +9,7 @@ export const RETIRED = " (retired or suspended device)";
 
 /**
  * Writes a line to standard output. Resolves only once it is written, so that a message is never acknowledged before
- * the reader has received it.
+ * it has been printed.
  */
 function write(text: string): Promise<void> {
   return new Promise((resolve, reject) =>

@@ -14,8 +14,8 @@ const REQUIRED = ["name", "main", "compatibility_date"];
 const OPTIONAL = ["compatibility_flags", "vars", "durable_objects", "migrations", "assets"];
 
 /**
- * Keys that only affect building, deploying or monitoring. `r2_buckets` is also ignored, because workerd has no R2:
- * without a bucket, old envelope bodies are archived in Durable Objects.
+ * Keys for building, deploying or monitoring, and for Cloudflare's own limits. `r2_buckets` is also ignored, because
+ * workerd has no R2: without a bucket, old envelope bodies are archived in Durable Objects.
  */
 const IGNORED =
   `$schema account_id base_dir build dev env find_additional_modules keep_vars limits logpush minify no_bundle

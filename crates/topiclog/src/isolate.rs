@@ -1,4 +1,4 @@
-//! State shared by all requests in one process. Losing it only costs time and resets the rate limits.
+//! State shared by all requests in one process. Losing it costs time, and resets the rate limits and metrics.
 
 use std::{
     cell::{Cell, OnceCell, RefCell},

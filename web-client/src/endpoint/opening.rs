@@ -98,7 +98,7 @@ pub(crate) async fn open(
         &observer,
     );
     // If the app specifies the Registry's key, check it before registering, so that the admission token and
-    // the name are never sent to a different Registry.
+    // the name are not sent to a Registry that reports a different key.
     let (registry, agent) = match registry_key {
         Some(_) => (Ok(registry.await?), agent.await),
         None => join(registry, agent).await,
@@ -158,8 +158,8 @@ pub(crate) async fn open(
     driver.update_standings();
     driver.report_invitations();
     driver.store.mark_started().await?;
-    // Save the server address only after opening has succeeded, so that a store that fails to open is left
-    // unchanged.
+    // Save the server address only after opening has succeeded, so that a store that fails to open keeps its
+    // previous addresses.
     if let Some(addresses) = addresses {
         addresses.write(&driver.store).await?;
     }

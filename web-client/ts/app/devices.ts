@@ -52,8 +52,8 @@ export function checkUser(user: UserAddress | undefined): asserts user is UserAd
 
 /**
  * Lists a user's devices, oldest first. `user` defaults to the endpoint's own user. A user who has never opened the app
- * has no devices. The Registry lists at most 100 retired devices and 100 others. Once this store has seen a device as
- * retired, it always reports it as retired.
+ * has no devices. The Registry lists at most 100 retired devices and 100 others. A device that this store has seen as
+ * retired is still reported as retired, including up to 400 that the Registry no longer lists.
  *
  * @example
  * ```ts

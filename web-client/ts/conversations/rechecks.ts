@@ -28,8 +28,8 @@ export class Rechecks {
   }
 
   /**
-   * Records the result of checking one of a device's posts, and schedules a retry if it was provisional. A pending
-   * retry is never cancelled, because it may be for another post.
+   * Records the result of checking one of a device's posts, and schedules a retry if it was provisional. A final result
+   * does not cancel a pending retry, because it may be for another post.
    */
   note(device: AgentAddress, { isProvisional }: { readonly isProvisional: boolean }): void {
     if (!isProvisional) this.#failures.delete(device);

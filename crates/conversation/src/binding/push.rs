@@ -1,7 +1,8 @@
 //! Flags the envelopes for which the backend sends a push notification (PUSH; decision 0060). Start at
 //! `Wakes`.
 //!
-//! The flags depend only on an envelope's kind and bytes, so a retry publishes an identical envelope.
+//! The flags depend only on an envelope's kind and bytes and on the sender's `PushKey`, so a retry publishes
+//! an identical envelope.
 
 use std::fmt;
 

@@ -171,7 +171,7 @@ impl Settings {
 
 impl Allowed {
     /// Parses a comma-separated list of origins. The entry `self` is skipped, because the deployment's own
-    /// origin is always allowed.
+    /// origin, as recognised by `Arrival::is_own`, is allowed without being listed.
     pub(super) fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         let parse = |entry: &str| {
             Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| {

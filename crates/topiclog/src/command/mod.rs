@@ -1,6 +1,6 @@
 //! The operator's commands, and the steps into which the Worker splits some of them. Start at [`Command`].
 //!
-//! A command is sent as a name and a [`Body`]. The names appear only in `wire`.
+//! A command is sent as a name and a [`Body`]. The names are defined in `wire`.
 
 mod body;
 mod wire;

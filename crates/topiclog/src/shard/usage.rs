@@ -137,8 +137,8 @@ impl<P: ObjectPlatform> Shard<P> {
                 }
                 charges.add(topic, false, bytes);
             }
-            // A new topic counts as permanent storage, because it is never deleted, nor is its newest
-            // envelope if that is small.
+            // A new topic counts as permanent storage, because expiry removes neither the topic nor its
+            // newest envelope, if that is small.
             if is_new_topic && new_topics.insert(&envelope.topic[..]) {
                 charges.add(Bytes::new(), true, KEPT_HEAD_BYTES.into());
             }

@@ -51,8 +51,8 @@ export function checkToken(token: unknown): string {
 const UNTIMELY = /^token (has expired|is not yet valid)$/;
 
 /**
- * Obtains bearer tokens from the app and caches the latest, so that each token is validated only once. Calls that are
- * rejected at the same time share one renewal.
+ * Obtains bearer tokens from the app and caches the latest after validating it, unless it is a user's login. Calls that
+ * are rejected at the same time share one renewal.
  */
 export class CredentialSource {
   readonly #credential: Credential | undefined;

@@ -32,8 +32,8 @@ export interface RequestOptions extends CallerIdentity {
 export interface ResponseStream {
   readonly routerInstance: string | undefined;
   /**
-   * The response's messages, followed by its final status. The body is always read to the end, so that the HTTP
-   * connection can be reused.
+   * The response's messages, followed by its final status. The body is read to the end before the status is yielded, so
+   * that the HTTP connection can be reused.
    */
   readonly arrivals: AsyncGenerator<ResponseItem, undefined>;
 }

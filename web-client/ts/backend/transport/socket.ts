@@ -191,7 +191,7 @@ export function carryBySocket(
   });
   socket.addEventListener("close", ({ code }) => {
     // Trust the close code only after a frame has arrived: proxies use the same codes, and the deployment always sends
-    // at least one frame before closing.
+    // at least one frame before closing with one of them.
     const serverCode = phase === "working" ? CODES[code - CLOSE_CODE_BASE] : undefined;
     if (phase === "connecting" || phase === "open") onVerdict(false);
     if (serverCode === undefined) end(localEnd("unavailable", `the connection was lost (close code ${code})`));

@@ -107,8 +107,8 @@ export function endOfHead({ status, headers }: Pick<Response, "status" | "header
 }
 
 /**
- * Returns troubleshooting advice for an HTTP error without a `grpc-status`. The deployment's own errors always carry
- * one, so this response came from some other server.
+ * Returns troubleshooting advice for an HTTP error without a `grpc-status`. The deployment includes one when a call
+ * fails, so this response usually means a wrong address or comes from a proxy.
  */
 function adviceForHttpStatus(status: number): string {
   if (status === 413) return "a proxy limits the size of requests";

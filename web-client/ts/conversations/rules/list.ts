@@ -33,8 +33,8 @@ export function joinSections(known: Summaries, strangers: Summaries): Summaries 
 
 /**
  * Returns the post that the list shows for a conversation. An uncertified post stays at the end for as long as its
- * author is offline, even while a larger group certifies later posts, so it is chosen only if it is dated between the
- * last certified post and now.
+ * author is offline, even while a larger group certifies later posts, so it is skipped if it is older than the last
+ * certified post. If its arrival time is unknown, its author's date must lie between that post and now.
  */
 export function lastOf(rows: readonly RowHeader[], now: number): RowHeader | undefined {
   const certified = rows.findLast(({ status }) => status === "certified");

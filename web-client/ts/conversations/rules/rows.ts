@@ -95,7 +95,7 @@ export function inOrder(entries: readonly HistoryEntry[], pending: readonly Post
 function progressOf(post: ShownPost, author: MemberFacts, { ending, members }: RowFacts) {
   const rest = { error: undefined, progress: undefined, entry: undefined, needsAuthor: false };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
-  // Only the author can propose a post, so an unproposed post from a retired device will never be certified.
+  // Only the author can propose a post, so an unproposed post from a retired device is treated as abandoned.
   const isAbandoned = post.stage === "sent" && author.device === "retired";
   const error = ending ?? (isAbandoned ? `its author ${author.agent} is retired` : undefined);
   if (error !== undefined) return { ...rest, status: "failed", error, progress: post } as const;

@@ -25,8 +25,8 @@ export type RowStatus =
   /** The post has been signed and stored by a quorum. Only certified posts are included in an export. */
   | "certified"
   /**
-   * This device will never see the post certified, because either this device or one that must sign is retired. The
-   * row's `error` gives the reason.
+   * This device cannot get the post certified, because either this device or one that must sign is retired. The row's
+   * `error` gives the reason.
    */
   | "failed";
 

@@ -23,8 +23,8 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 const REASON = "the endpoint is read-only";
 
 /**
- * The operations allowed on a read-only endpoint. All others, including any added later, are rejected. Allowed
- * operations that query the Registry fail as they would offline.
+ * The operations allowed on a read-only endpoint. All others, including any added later, are rejected, except for
+ * writes under `DERIVED_PREFIX`. Allowed operations that query the Registry fail as they would offline.
  */
 const READS: readonly Operation[] = [
   "arrivals",

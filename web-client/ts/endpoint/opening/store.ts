@@ -99,8 +99,8 @@ export class SelectedStore implements Store {
 
   /**
    * Throws `address-unconfirmed` if the store was selected by a `url` at which it has never been opened, unless
-   * `confirmAddress` is set. Otherwise a server could have another deployment's store deleted by claiming that
-   * deployment's identifier.
+   * `confirmAddress` is set or the store has no readable list of addresses. Without this check, a server could have
+   * another deployment's store deleted by claiming that deployment's identifier.
    */
   async #requireKnownAddress(host: Host, store: string): Promise<void> {
     const { url, confirmAddress } = this.#options as { url: string | URL; confirmAddress?: boolean };

@@ -6,8 +6,8 @@ import MarkdownIt, { type Token } from "markdown-it";
 const parser = new MarkdownIt({ linkify: true });
 
 /**
- * Matches what always ends a URL: whitespace, CJK commas and full stops, `**` and `~~`. The last two are rare in URLs,
- * except for a `**` glob before a slash.
+ * Matches what ends a URL: whitespace, CJK commas and full stops, `**` and `~~`. The last two are rare in URLs, except
+ * for a `**` glob before a slash, which does not match.
  */
 const URL_END = /[\s、。，]|\*\*(?!\/)|~~/;
 /** Matches a trailing `*` or `_`, which could either close emphasis or be part of the URL. */

@@ -4,8 +4,8 @@ import type { ReactNode, SubmitEvent } from "react";
 import { Action, messageOf } from "./parts.tsx";
 
 /**
- * Returns whether the error means that this browser's device can never be opened again. Only the user may decide to
- * delete the device, because it may hold the only copy of a message.
+ * Returns whether the error means that this browser's device cannot be opened and retrying will not help. Only the user
+ * may decide to delete the device, because it may hold the only copy of a message.
  */
 const isBeyondRepair = (error: unknown) =>
   error instanceof ConclaveError &&
