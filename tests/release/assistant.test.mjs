@@ -36,7 +36,7 @@ describe("the assistant template", () => {
     link = Object.assign(await Relay.start(await serving(server)), { tripMs: 50 });
     app = new StarterApp(browser, link.url);
     dana = await app.signIn(await app.newDevice());
-    await press(dana, "Write to the assistant");
+    await press(dana, "Chat with the assistant");
   }
 
   async function stop() {

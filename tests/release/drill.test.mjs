@@ -73,8 +73,8 @@ function rowsWith(machine, text) {
 const opened = (page, name) => page.getByRole("heading", { name }).waitFor();
 
 async function writeTo(page, user) {
-  await page.getByLabel("Write to a person").fill(user);
-  await press(page, "Write");
+  await page.getByLabel("Person to chat with").fill(user);
+  await press(page, "Start chat");
   await opened(page, user);
 }
 
@@ -89,7 +89,7 @@ async function post(page, text) {
 }
 
 async function talkToAgent(page, name) {
-  await press(page, "Write to the assistant");
+  await press(page, "Chat with the assistant");
   await opened(page, name);
   await send(page, "Hello there");
   await showsCertified(page, "your 2 words");
@@ -179,7 +179,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   // Restore. The backend serves again, and the agent has lost its key.
   assert.match(await follow("restore", 3), /formerly: \["assistant"\]/);
   const second = await arrive(USER, "online");
-  await press(second, "Write to the assistant");
+  await press(second, "Chat with the assistant");
   await second.getByRole("alert").getByText("The assistant is currently unavailable. Try again later.").waitFor();
   assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*formerly: \["assistant"\]/);
   const [token] = /CONCLAVE_OPERATOR_TOKEN=\S+/.exec(machine.read(".dev.vars"));

@@ -42,7 +42,7 @@ const shows = (page, status) => page.getByRole("status").filter({ hasText: statu
 
 /** Writes several words to the assistant. Waits for its answer, which shows that the post has arrived. */
 async function talk(page, text) {
-  await press(page, "Write to the assistant");
+  await press(page, "Chat with the assistant");
   await send(page, text);
   await showsCertified(page, `your ${text.split(" ").length} words`);
 }

@@ -123,7 +123,7 @@ describe("the quick start", () => {
   test("the page has no commands or buttons but those that these tests use", () => {
     const commands = Object.keys(BLOCKS).filter((name) => !name.includes("/"));
     assert.deepEqual(commands, ["start", "test", "backend"]);
-    const used = ["Sign in", "Write to the assistant", "Send", "Write", "Accept", "Export", "Save the file"];
+    const used = ["Sign in", "Chat with the assistant", "Send", "Start chat", "Accept", "Export", "Save the file"];
     assert.deepEqual(GUIDE.match(/(?<=(?:[Pp]ress|and then) \*\*)[^*]+/g), used);
   });
 
@@ -132,7 +132,7 @@ describe("the quick start", () => {
     dana = await app.open(await app.newDevice(), HOME_PATH);
     await assertAccessibleInBothThemes(dana);
     await press(dana, "Sign in");
-    await press(dana, "Write to the assistant");
+    await press(dana, "Chat with the assistant");
     await send(dana, "Is anybody there?");
     await showsCertified(dana, "Is anybody there?");
     await showsCertified(dana, "your 3 words");
@@ -155,9 +155,9 @@ describe("the quick start", () => {
     ann = await app.signIn(await app.newDevice(PHONE), ANN);
     const writeTo = (email) =>
       ann
-        .getByLabel("Write to a person")
+        .getByLabel("Person to chat with")
         .fill(email)
-        .then(() => press(ann, "Write"));
+        .then(() => press(ann, "Start chat"));
     await writeTo("nobody@example.org");
     await ann.getByRole("alert").getByText("Ask them to open this app").waitFor();
     await writeTo(USER);
@@ -193,7 +193,7 @@ describe("the quick start", () => {
   test("somebody else who gets the link of a conversation is offered no group with its members", async () => {
     await using device = await app.newDevice();
     const cem = await app.signIn(device, "cem@example.org");
-    await press(cem, "Write to the assistant");
+    await press(cem, "Chat with the assistant");
     await cem.getByRole("textbox", { name: "Message" }).waitFor();
     await cem.evaluate((hash) => (location.hash = hash), new URL(ann.url()).hash);
     await cem.getByText("The link may be meant for someone else").waitFor();
@@ -203,7 +203,7 @@ describe("the quick start", () => {
   test("a person blocks somebody whom she has accepted, and takes that back", async () => {
     await press(dana, "Block");
     await lineOf(dana, ANN).waitFor({ state: "hidden" });
-    await press(dana, "Write to the assistant");
+    await press(dana, "Chat with the assistant");
     await dana.getByText("Blocked", { exact: true }).click();
     await assertAccessibleInBothThemes(dana);
     await press(dana, ANN);
@@ -219,7 +219,7 @@ describe("the quick start", () => {
     await phone.getByText(why).waitFor();
     await assertAccessibleInBothThemes(phone);
     assert.equal(await phone.locator(".conclave-line").count(), 0);
-    await press(phone, "Write to the assistant");
+    await press(phone, "Chat with the assistant");
     await send(phone, "From my new phone");
     await showsCertified(phone, "your 4 words");
     assert.equal(await phone.getByText("Is anybody there?").count(), 0);
@@ -246,7 +246,7 @@ describe("the quick start", () => {
     await session.send("Storage.clearDataForOrigin", { origin: app.origin, storageTypes: "all" });
     ann = await app.signIn(device, ANN);
     await ann.getByText("Its conversations are not here").waitFor();
-    await press(ann, "Write to the assistant");
+    await press(ann, "Chat with the assistant");
     await send(ann, "Hello again");
     await showsCertified(ann, "your 2 words");
   });
@@ -259,8 +259,8 @@ describe("the quick start", () => {
     ann = await app.signIn(await app.newDevice(), ANN);
     await press(away, "Notify me on this device");
     await away.getByRole("button", { name: "Stop notifying me" }).waitFor();
-    await away.getByLabel("Write to a person").fill(ANN);
-    await press(away, "Write");
+    await away.getByLabel("Person to chat with").fill(ANN);
+    await press(away, "Start chat");
     await send(away, "Tell me when you are back");
     await showsCertified(away, "Tell me when");
     await device.goAway(away);

@@ -81,8 +81,8 @@ class Device {
   }
 
   async writeTo({ email }, text) {
-    await this.page.getByLabel("Write to a person").fill(email);
-    await this.begin("Write");
+    await this.page.getByLabel("Person to chat with").fill(email);
+    await this.begin("Start chat");
     await this.send(text);
   }
 

@@ -60,7 +60,7 @@ export interface KeyPackage {
   readonly keyPackage: Uint8Array;
 }
 
-/** An update to an inbox's associations. */
+/** An update to the wallets, passkeys and installations that are associated with an XMTP inbox (an account). */
 export interface IdentityUpdate {
   readonly kind: "identity-update";
   /** The id of the inbox to update, as 64 hexadecimal digits. */

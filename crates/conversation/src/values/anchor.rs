@@ -39,7 +39,7 @@ kind_union! {
     pub enum AnchorBody {
         /// The first anchor.
         Genesis(GenesisAnchorBody),
-        /// A later anchor.
+        /// An anchor that moves the conversation to a new Router instance, replacing the previous anchor.
         Reanchor(ReanchorBody),
     }
 }

@@ -57,7 +57,7 @@ pub(crate) struct Memory {
     sending_bytes: usize,
     /// The remainder of the frame being sent, which has not yet been written to the response body.
     unsent: Unsent,
-    /// The time since which output has been waiting without the transport taking any of it, or `None` if no
+    /// When output started waiting for the transport, or when the transport last read some. `None` if no
     /// output is waiting.
     unread_since_ns: Option<u64>,
 }

@@ -361,7 +361,7 @@ function markText(mark: PostMark, name: string | undefined): string {
     number === undefined ? otherwise : `#${number}`;
   switch (mark.kind) {
     case "other-posts":
-      return `${saw} posts that differ from the ones shown here, or more posts than can be listed. This may not be a reply to the posts above.`;
+      return `${saw} posts that could not be matched to the ones shown here. This may not be a reply to the posts above.`;
     case "missing":
       return `${saw} a post that is not here. This may not be a reply to the posts above.`;
     case "crossed": {
@@ -407,7 +407,7 @@ export const CHAT_WORDS: ChatWords = {
   unread: "unread",
   isInvitation: "Invitation",
   isEnded: "Ended",
-  isNeedingYou: "Check back later",
+  isNeedingYou: "Still sending: come back later",
   hasUnsent: "Unsent post",
   earlierDevice: "Previous device",
   isRetired: "Retired device:",
@@ -429,11 +429,11 @@ export const CHAT_WORDS: ChatWords = {
   notLeft: "Waiting to be sent",
   sent: "Sent, not certified",
   waitsFor: (names) => `Waiting for ${names}`,
-  waitsThenNeedsYou: (names) => `Waiting for ${names}. You will then need to be online.`,
+  waitsThenNeedsYou: (names) => `Waiting for ${names}. After that, you will need to be online to finish sending.`,
   queued: (name) => `Waiting for an earlier post, and then for ${name}`,
   needsYou: "You will need to be online to finish sending",
   certified: "Certified",
-  failed: "Not certified: a required device is retired",
+  failed: "Not certified: a device that must sign it has been retired",
   quorum: (needed, members) => `${needed} of ${members} devices must sign`,
   signed: "Signed",
   signedBy: (names) => `Signed by ${names || "nobody yet"}`,
@@ -442,7 +442,7 @@ export const CHAT_WORDS: ChatWords = {
   authorsDate: (time) => `${time} according to the author`,
   number: (number) => `#${number}`,
   inReplyTo: (number) => `In reply to ${number === undefined ? "an uncertified post" : `#${number}`}`,
-  shortened: "Shortened. Read the full post.",
+  shortened: "This is only an excerpt. Read the full post.",
   signedData: "Signed data",
   signedText: "Signed text",
   replyNotShown: "In reply to a post that is not shown",
@@ -502,7 +502,7 @@ export const CHAT_WORDS: ChatWords = {
   invalidAddress: "There is no such conversation. The link may be incomplete.",
   unregistered: (names) => `${names} could not be found, so posts cannot be sent yet. Check the name or the link.`,
   moved: (names) =>
-    `${names} switched to a different device, which does not have this conversation. Your posts here cannot be withdrawn, and will still be delivered if they go back to the previous device.`,
+    `${names} switched to a different device, which does not have this conversation. Your posts here cannot be withdrawn, and will still be delivered if the previous device is used again.`,
   beginAgain: "Start a new conversation",
   membersRetired: (names) =>
     `This conversation has ended because ${names} can no longer use the device they joined it on. You can still read it, or start a new one.`,
@@ -524,7 +524,7 @@ export const CHAT_WORDS: ChatWords = {
   newer: "There are newer posts.",
   showNewest: "Show newest posts",
   changedAbove:
-    "Some posts above have changed, so read them again. Your next post will carry a warning, because it could be a reply to the earlier versions.",
+    "Some posts above have changed, so read them again. Your next post will carry a warning, because you may be replying to posts that are no longer shown.",
   buried: "There are older posts that you have not seen. If you post now, others will see that you had not read them.",
   missed: "You have not seen some of the posts above. If you post now, others will see that you had not read them.",
   markRead: "Mark as read",

@@ -17,7 +17,7 @@ enum Phase {
     /// The open proposal is resent only until it has been read back from the topic.
     UntilEcho,
     /// Like `UntilEcho`, the open proposal is resent only until it has been read back. In addition, the
-    /// messages about this locked action that a restart would normally resend have been withheld.
+    /// local agent has held back its messages for the locked action, which it normally resends at startup.
     Withholding(LockProgress),
 }
 

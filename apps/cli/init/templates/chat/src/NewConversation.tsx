@@ -31,7 +31,7 @@ export function NewConversation() {
   return (
     <fieldset className="begin" aria-label="New conversation" disabled={!isOpen}>
       <Action className="primary" run={writeToAssistant}>
-        Write to the assistant
+        Chat with the assistant
       </Action>
       <form
         onSubmit={(event) => {
@@ -41,13 +41,13 @@ export function NewConversation() {
       >
         <input
           type="email"
-          aria-label="Write to a person"
-          placeholder="A person's email"
+          aria-label="Person to chat with"
+          placeholder="Someone's email"
           value={email}
           onChange={({ target }) => setEmail(target.value)}
           required
         />
-        <button aria-disabled={writeToPerson.isRunning}>Write</button>
+        <button aria-disabled={writeToPerson.isRunning}>Start chat</button>
       </form>
       {isOpen && writeToPerson.problem}
     </fieldset>

@@ -9,7 +9,7 @@ import { textBlocks } from "@conclave/client";
  */
 const MARKS = {
   "other-posts":
-    "The sender reports having seen posts that differ from the ones shown here, or more posts than can be listed. This may not be a reply to the posts above.",
+    "The sender reports having seen posts that could not be matched to the ones shown here. This may not be a reply to the posts above.",
   missing: "The sender reports having seen a post that is not here. This may not be a reply to the posts above.",
   crossed: "The sender may not have seen every post above when writing this.",
   overtaking: "The sender may be replying to a post below.",
