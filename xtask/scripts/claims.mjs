@@ -32,10 +32,11 @@ export function idsIn(text) {
 }
 
 /**
- * Whether a comment has only ids and ranges, unlike prose that mentions an id.
+ * Returns whether a comment line consists only of ids and ranges. Ids in parentheses are the wrapped end of a sentence.
  * @param {string} comment
  */
-const isOnlyIds = (comment) => comment.match(/[^, ]+/g)?.every((word) => idsIn(word).length > 0);
+const isOnlyIds = (comment) =>
+  !/[()]/.test(comment) && comment.match(/[^, ]+/g)?.every((word) => idsIn(word).length > 0);
 
 /**
  * Returns the claims of one file. `dangling` has the `file:line` of each comment of ids that no test follows.

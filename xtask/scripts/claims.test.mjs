@@ -20,6 +20,10 @@ test("ranges are spelt out", () => {
   assert.deepEqual(idsIn("CONV-D03..D01 CONV-D01..E02 API-220..CONV-D01 API-220..x"), []);
 });
 
+test("a citation that is wrapped onto a line of its own is not a claim without a test", () => {
+  assert.deepEqual(scan("a.rs", "/// Never truncates\n/// (API-282,\n/// API-283).\nfn send() {}").dangling, []);
+});
+
 test("a comment above a Rust test is a claim", () => {
   const text = `mod tests {
     // API-222, CONV-A01..A02

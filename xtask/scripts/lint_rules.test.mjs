@@ -19,6 +19,7 @@ const HANDLED = [
   "work().then(() => {});",
   "// Expected: a timeout.\nexport const result = work()\n.catch(() => null);",
   "work().then(\nuse,\n// Expected: a timeout.\n() => null);",
+  "work().then(\nuse,\n// Expected: a timeout,\n// which is harmless.\n() => null);",
   "const results = await Promise.allSettled(all); use(results);",
 ];
 

@@ -47,15 +47,24 @@ function create(context) {
     return node;
   }
 
+  /**
+   * Returns the consecutive comments that end directly above a line, since a wrapped comment is several `//` comments.
+   * @param {number} line
+   * @returns {Node[]}
+   */
+  function commentsAbove(line) {
+    const comment = sourceCode.getAllComments().find((/** @type {Node} */ { loc }) => loc.end.line === line - 1);
+    return comment === undefined ? [] : [...commentsAbove(comment.loc.start.line), comment];
+  }
+
   function reportUnlessExpected(/** @type {Node} */ node) {
     let statement = node;
     while (!/(Statement|Declaration|Definition)$/.test(statement.type)) statement = statement.parent;
     if (statement.parent.type.startsWith("Export")) statement = statement.parent;
-    const isOnLineAbove = (/** @type {Node} */ comment) => comment.loc.end.line === node.loc.start.line - 1;
     const comments = [
       ...sourceCode.getCommentsInside(node),
       ...sourceCode.getCommentsBefore(statement),
-      ...sourceCode.getAllComments().filter(isOnLineAbove),
+      ...commentsAbove(node.loc.start.line),
     ];
     if (!comments.some(({ value }) => /^ Expected: \S/.test(value))) context.report({ node, message: MESSAGE });
   }
