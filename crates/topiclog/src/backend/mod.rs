@@ -6,7 +6,7 @@
 //! - [`publish`]: Publish, whose [`validation`] reads stored state through [`histories`] and [`lookups`];
 //! - `invitations`: limits an invitation's size, and identifies its user for push notifications;
 //! - [`query`]: Query and QueryNewest; `sized_read` acquires their memory;
-//! - [`inboxes`]: GetInboxIds;
+//! - [`inboxes`]: the GetInboxIds RPC;
 //! - `wallets`: VerifySmartContractWalletSignatures;
 //! - `files`: CreateUpload, and file uploads and downloads;
 //! - [`registry`]: attaches the caller to requests for the Registry, and caches GetSigner;
