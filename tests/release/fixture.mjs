@@ -5,7 +5,7 @@ import { connect } from "../support/clients.mjs";
 import { root } from "../support/project.mjs";
 import { encode } from "../support/wire.mjs";
 
-/** Has one `VERSION.tar.br` for each published release. The first one creates the folder. */
+/** The folder with one `VERSION.tar.br` for each published release. */
 export const FIXTURES = path.join(root, "tests/fixtures/releases");
 
 export const NAMES = ["alice", "bob", "carol"];
