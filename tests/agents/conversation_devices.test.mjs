@@ -95,7 +95,7 @@ test("`addressWith` names a user without a device, and refuses too few and too m
     [["user:gone"], "unknown-agent", /user:gone has only devices that are retired/],
     [["user:kim"], "invalid-address", /besides yourself/],
     [[phone.address], "invalid-address", /besides the devices of user:kim/],
-    [many, "invalid-address", /not 33/],
+    [many, "invalid-address", /got 33/],
     [["kim"], "invalid-address", /"kim"/],
   ])
     await assert.rejects(addressWith(kim, members), { name: "ConclaveError", code, message });

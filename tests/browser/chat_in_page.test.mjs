@@ -178,7 +178,7 @@ describe("a chat in an app's page", () => {
     const long = await nameOf("document.activeElement");
     assert.match(
       long,
-      /^ben \(agent\): Long terms\..{100,500} terms\.pdf.* Shortened\. Read the full post.* hidden characters/,
+      /^ben \(agent\): Long terms\..{100,500} terms\.pdf.* This text has been shortened\. Read the full post.* hidden characters/,
     );
     await page.keyboard.press("ArrowUp");
     assert.match(await nameOf("document.activeElement"), /^ben \(agent\): I offer 5 million\b.* [AP]M Certified #1$/);

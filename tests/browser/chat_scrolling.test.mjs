@@ -158,7 +158,7 @@ describe("a chat in another page", () => {
     await restyle("");
     await assertOpensAt(written - 8);
     await page.getByRole("button", { name: "new posts" }).click();
-    await page.getByText("You have not seen some posts above").waitFor();
+    await page.getByText("You have not seen some of the posts above").waitFor();
     assert.equal(await page.getByRole("button", { name: "Mark as read" }).count(), 0);
     assert.deepEqual(await marksOf("Too long"), ["crossed"]);
     await press(page, "Mark as read");

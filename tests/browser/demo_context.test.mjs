@@ -99,7 +99,9 @@ describe("a post in the demo", () => {
     }
     assert.deepEqual(await answerTwice(3, "Yes", "I meant the first offer"), ["other-posts", undefined]);
     assert.deepEqual([await warning.count(), await changed.count()], [0, 0]);
-    await buyer.page.locator(".conclave-alert", { hasText: "You wrote this after seeing different posts" }).waitFor();
+    await buyer.page
+      .locator(".conclave-alert", { hasText: "You wrote this after seeing posts that could not be matched" })
+      .waitFor();
 
     await t.test("and a text that replaces one on the screen counts as reached from then on", async () => {
       const [delivery] = await liar.announce(address, ["Delivery is free"]);

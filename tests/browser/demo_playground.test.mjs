@@ -38,7 +38,8 @@ describe("the demo's playground", () => {
   const receipt = (text, name) => post(text).getByRole("img", { name, exact: true }).waitFor();
   const everybodyHasAll = async () => {
     const { length } = await guest.posts();
-    for (const role of ["guest", "ada", "ben", "tally"]) await shows(`member-${role}`, `online · has ${length} posts`);
+    for (const role of ["guest", "ada", "ben", "tally"])
+      await shows(`member-${role}`, `online · ${length} posts stored`);
   };
 
   test("one click opens a room with labelled members, and the agent verifies its own history", async () => {

@@ -64,7 +64,7 @@ describe("the package in unusual places", () => {
       const calls = [checkExport(file), checkExport(file, { key }), fingerprintOf(key)];
       return Promise.all(calls.map((call) => call.catch((error) => `${error.name} ${error.code}: ${error.message}`)));
     }, DIST);
-    for (const failure of failures) assert.match(failure, /^ConclaveError unimplemented: .*https/);
+    for (const failure of failures) assert.match(failure, /^ConclaveError unimplemented: .*HTTPS/);
   });
 
   test("in a service worker everything works", async (t) => {

@@ -140,7 +140,7 @@ test("the first lines of a green report say that the names are the server's word
   const report = await check(sample, { key });
   const [, summary] = reportText(report).split("\n\n");
   assert.equal(report.verdict, "verified");
-  assert.match(summary, /Only the server vouches for the names, and one person could be using several/);
+  assert.match(summary, /Only the server vouches for the names, and one person could be behind several of them/);
   for (const { agent, issuedAt } of report.result.members)
     assert.ok(summary.includes(`${agent.slice("agent:".length)} on ${timeText(issuedAt)}`), summary);
 });

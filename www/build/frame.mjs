@@ -19,7 +19,7 @@ export const head = (policy = POLICY, icon = ICON) => `<meta charset="utf-8">
 ${icon}`;
 
 const FOOTER = `<footer class="site-footer">
-<p>Conclave is open source, under the Apache-2.0 licence. It contains <a href="/THIRD_PARTY_NOTICES.txt">other open software</a>.</p>
+<p>Conclave is open source, under the Apache-2.0 licence. It includes <a href="/THIRD_PARTY_NOTICES.txt">third-party open-source software</a>.</p>
 <nav aria-label="About">
 <a href="/docs/questions/">Questions</a><a href="/docs/trust/">What you must trust</a><a href="/docs/status/">Status</a>
 </nav>

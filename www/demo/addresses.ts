@@ -13,7 +13,7 @@ export function othersIn(address: string, own: string): string[] {
 
 /** The naming rule as shown to users. */
 export const NAME_RULE =
-  "3 to 32 lower-case letters or digits, with single hyphens allowed between them, such as alice";
+  "3 to 32 lower-case letters or digits (such as alice), with single hyphens allowed between them";
 
 const NAME = /^(?=.{3,32}$)[a-z0-9]+(-[a-z0-9]+)*$/;
 const MEMBERS_MAX = 32;

@@ -17,7 +17,7 @@ export function invitation(address: Address): HTMLElement {
   const second = element(
     "a",
     { class: "button", href, target: "_blank", "data-testid": "second-window" },
-    "Second window",
+    "Open in a new window",
   );
   const text = address.startsWith("group:")
     ? "A room’s members are fixed, so your friend will start a new room with all four of you."

@@ -31,7 +31,7 @@ export function arriveForm(onOpen: (endpoint: Endpoint) => void): HTMLElement {
     hint("Use a file only once, and delete it afterwards."),
     element("label", {}, "The member's file", input),
   );
-  return folded("arrive", "Bring a member from another browser", form);
+  return folded("arrive", "Move here from another browser", form);
 }
 
 /** Builds the page of a moved agent. It can download the file again, or delete the old store. */
@@ -67,7 +67,7 @@ export function movedPage(name: string, onDone: () => void): HTMLElement {
     "div",
     { class: "moved" },
     element("h1", {}, `${name} has left this browser`),
-    element("p", {}, "Open this page in the other browser, and choose “Bring a member from another browser”."),
+    element("p", {}, "Open this page in the other browser, and choose “Move here from another browser”."),
     form,
     element("div", { class: "row" }, remove, back),
   );

@@ -101,7 +101,7 @@ function show(
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
     ? 'Paste the full key. It starts with {"crv":'
-    : "Ask the server's operator, or a user other than the one who sent you the file. Users can find the fingerprint under “For your records” after checking a file of their own.";
+    : "Ask the server's operator, or a user other than the one who sent you the file. Users see the fingerprint when they export a conversation of their own.";
   byId("attached").hidden = report.verdict !== "wrong-file" && report.files.length === 0;
   byId("other").hidden = report.result?.verified !== true;
   byId("sample-key").hidden = file !== sample;

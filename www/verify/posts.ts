@@ -7,7 +7,7 @@ import type { Pictures } from "./pictures.js";
 const PAGE_POSTS = 50;
 
 const LEGEND =
-  "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that the software confirmed it had saved a copy.";
+  "“Signed” means that a member's software accepted the message at this position in the conversation. “Stored” means that the software confirmed it had saved a copy.";
 
 const RETIRED =
   "Warning: The author's device was retired, or their name suspended, before the server timestamped this file.";

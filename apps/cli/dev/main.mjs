@@ -64,7 +64,7 @@ export const main = defineCommand(
       const rows = [
         ...(fs.existsSync(APP) ? [["", "Your app", `${origin}/${APP}/`]] : []),
         ["", "Demo and docs", `${origin}/`],
-        ["", "Check a history", `${origin}/verify/`],
+        ["", "Verify an export", `${origin}/verify/`],
         [
           "",
           "Native gRPC",

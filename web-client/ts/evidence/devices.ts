@@ -7,7 +7,7 @@ import { idOf } from "../rules/addresses.js";
 import { isDevice } from "../rules/users/principal.js";
 import { timeText } from "../rules/content/text.js";
 import type { Finding } from "./finding.js";
-import { namesText } from "./names.js";
+import { listText, namesText } from "./names.js";
 import { isUnusual, userText } from "../rules/users/user_text.js";
 
 const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);
@@ -28,7 +28,7 @@ export function identityText(members: readonly Member[]): string {
     (member) =>
       `${isDevice(member) ? "the device of " : ""}${namesText([member], members)} on ${timeText(member.issuedAt)}`,
   );
-  return `Only the server vouches for the names, and one person could be using several. The server registered ${known.sort().join("; ")}.`;
+  return `Only the server vouches for the names, and one person could be behind several of them. It registered ${listText(known.sort())}.`;
 }
 
 /**

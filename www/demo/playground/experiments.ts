@@ -58,7 +58,7 @@ export class Experiments {
     return memberRow(
       nameFor(role),
       nameFor("guest"),
-      this.#live(status, () => `${state()} · has ${counted(this.#posts(role), "post")}`),
+      this.#live(status, () => `${state()} · ${counted(this.#posts(role), "post")} stored`),
     );
   }
 
@@ -105,7 +105,7 @@ export class Experiments {
         [
           this.#button(
             "write-unseen",
-            () => "Miss Ben",
+            () => "Let Ben write and leave",
             () => this.#missBen(),
           ),
         ],

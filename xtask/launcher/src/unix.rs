@@ -10,7 +10,7 @@ use std::{
 };
 
 const ANNOUNCEMENT: &str = "Compiling xtask, the build tool of this project: about a minute on two cores.\n\
-    The first `cargo xtask dev` then builds the backend, the client and the site: 3 to 8 more minutes.\n\
+    The first build of the backend, the client and the site then takes 3 to 8 more minutes.\n\
     Later starts take seconds.";
 
 /// How long cargo may take to find that xtask is up to date, before the wait is reported.

@@ -442,7 +442,7 @@ export const CHAT_WORDS: ChatWords = {
   authorsDate: (time) => `${time} according to the author`,
   number: (number) => `#${number}`,
   inReplyTo: (number) => `In reply to ${number === undefined ? "an uncertified post" : `#${number}`}`,
-  shortened: "This is only an excerpt. Read the full post.",
+  shortened: "This text has been shortened. Read the full post.",
   signedData: "Signed data",
   signedText: "Signed text",
   replyNotShown: "In reply to a post that is not shown",
