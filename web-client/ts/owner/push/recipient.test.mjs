@@ -32,7 +32,8 @@ class World {
   wanted = [];
   nowMs = 600.5 * EPOCH_MS;
   /**
-   * The recipient at the backend, as `{ url, topics }`, where `topics` maps each topic to the first epoch of its keys.
+   * The fake backend's push registration, as `{ url, topics }`, where `topics` maps each topic to the first epoch of
+   * its keys.
    */
   backend;
   topicsMax = Infinity;

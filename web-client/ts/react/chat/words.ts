@@ -407,7 +407,7 @@ export const CHAT_WORDS: ChatWords = {
   unread: "unread",
   isInvitation: "Invitation",
   isEnded: "Ended",
-  isNeedingYou: "Still sending: come back later",
+  isNeedingYou: "Come back to finish sending",
   hasUnsent: "Unsent post",
   earlierDevice: "Previous device",
   isRetired: "Retired device:",
@@ -430,7 +430,7 @@ export const CHAT_WORDS: ChatWords = {
   sent: "Sent, not certified",
   waitsFor: (names) => `Waiting for ${names}`,
   waitsThenNeedsYou: (names) => `Waiting for ${names}. After that, you will need to be online to finish sending.`,
-  queued: (name) => `Waiting for an earlier post, and then for ${name}`,
+  queued: (name) => `Waiting for an earlier post to be certified, and then for ${name}`,
   needsYou: "You will need to be online to finish sending",
   certified: "Certified",
   failed: "Not certified: a device that must sign it has been retired",
@@ -495,7 +495,7 @@ export const CHAT_WORDS: ChatWords = {
   awaited: awaitedText,
   comeBack: (posts) =>
     `You will need to be online again for your last ${posts === 1 ? "post" : `${posts} posts`} to be certified. Keep this page open, or come back later on this device.`,
-  memberFull: (names) => `${names} must allow more storage before new posts can go through.`,
+  memberFull: (names) => `New posts are on hold until this conversation’s storage limit is raised by ${names}.`,
   elsewhere: "This conversation is on one of your other devices. Open it there.",
   ended: "This conversation has ended. Its posts stay on the devices that took part.",
   foreign: "You do not have access to this conversation. The link may be meant for someone else.",
@@ -507,7 +507,7 @@ export const CHAT_WORDS: ChatWords = {
   membersRetired: (names) =>
     `This conversation has ended because ${names} can no longer use the device they joined it on. You can still read it, or start a new one.`,
   stopped: (names) =>
-    `No more posts can be certified here, because a post from ${names} was still pending when their device was retired. The others can still read what you write.`,
+    `No more posts can be certified here, because a post from ${names} was still pending when their device was retired. You can still send posts, and the others can read them, but they will stay uncertified.`,
   readOnly: "This conversation is read-only here.",
   retired: "This device is retired. You can read and export its posts, but you cannot send new ones.",
   changedKey: (names) =>
@@ -520,7 +520,7 @@ export const CHAT_WORDS: ChatWords = {
   blocked: "You have blocked this contact on this device.",
   unblock: "Unblock",
   full: "This conversation has reached its storage limit on this device, so new posts are on hold.",
-  allow: "Allow more",
+  allow: "Raise limit",
   newer: "There are newer posts.",
   showNewest: "Show newest posts",
   changedAbove:

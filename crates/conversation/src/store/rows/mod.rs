@@ -70,7 +70,7 @@ pub struct MembershipRow {
 }
 row!(MembershipRow, Memberships, |row| Key::of(row.conversation_id));
 
-/// One anchor of one conversation.
+/// A stored anchor: the statement that ties a conversation's history to one Router instance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AnchorRow {
