@@ -81,7 +81,7 @@ impl JwksUrl {
     /// Returns the reason why the URL is invalid, without quoting the URL.
     pub fn parse(text: &str) -> Result<Self, String> {
         let url = HttpUrl::parse_verbatim(text).map_err(|error| error.to_string())?;
-        if !url.origin().is_https() && !url.origin().is_loopback() {
+        if !url.origin().is_secure() {
             return Err("must use https, unless its host is localhost or a loopback address".to_owned());
         }
         Ok(Self(url))

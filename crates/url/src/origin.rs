@@ -126,6 +126,12 @@ impl Origin {
         }
     }
 
+    /// Returns whether traffic to this origin is protected in transit: it uses TLS, or stays on this machine.
+    #[must_use]
+    pub fn is_secure(&self) -> bool {
+        self.is_https() || self.is_loopback()
+    }
+
     /// Returns the host if it could be a public domain name. Only the DNS can tell which address such a name
     /// leads to.
     ///

@@ -81,7 +81,7 @@ impl FromStr for BaseUrl {
 
     fn from_str(text: &str) -> Result<Self, BaseUrlError> {
         let url = HttpUrl::parse_verbatim(text)?;
-        if !url.origin().is_https() && !url.origin().is_loopback() {
+        if !url.origin().is_secure() {
             return Err(BaseUrlError::NotHttps);
         }
         if !is_plain_path(url.after_origin()) {
