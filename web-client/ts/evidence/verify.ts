@@ -37,8 +37,8 @@ export type ExportFile =
 /** Options for `verify`. */
 export interface VerifyOptions {
   /**
-   * Whether to accept a file that does not start with the conversation's first post, such as `PostProof.file`. The
-   * default is `false`.
+   * Whether to accept an excerpt: a file from `Endpoint.excerpt`, or any other that does not start with the
+   * conversation's first post. The default is `false`.
    */
   readonly excerpt?: boolean;
   /** Cancels the verification, which then rejects with the signal's reason. */
@@ -134,6 +134,11 @@ interface Found {
 export interface VerifiedExport extends Found {
   readonly verified: true;
   readonly conversationId: string;
+  /**
+   * Whether the file is an excerpt, because its header says so or because it does not start with the conversation's
+   * first post. Always `false` unless the `excerpt` option was set.
+   */
+  readonly isExcerpt: boolean;
   /** Whether the file starts with the conversation's first post. Always `true` unless the `excerpt` option was set. */
   readonly fromFirstPost: boolean;
   /**
@@ -269,11 +274,15 @@ export async function verify(
 
 const LINE_FEED = 0x0a;
 
+/** The header `version` that identifies an excerpt. */
+const EXCERPT_VERSION = 5;
+
 /** Collects the members, posts and anchors of the verified lines. */
 class Collector {
   #conversationId: string | undefined;
   #members: Members = new Map();
   #userIds: readonly string[] = [];
+  #hasExcerptHeader = false;
   readonly posts: HistoryEntry[] = [];
   readonly #anchors: AnchorEntry[] = [];
   readonly #complete: Completeness[] = [];
@@ -287,9 +296,10 @@ class Collector {
       | CompletedReanchor
       | HeadLine
       | TimestampLine
-      | { readonly kind: "export_header"; readonly users?: readonly string[] };
+      | { readonly kind: "export_header"; readonly version: number; readonly users?: readonly string[] };
     if (item.kind === "export_header") {
       this.#userIds = item.users ?? [];
+      this.#hasExcerptHeader = item.version === EXCERPT_VERSION;
       return;
     }
     if (this.#conversationId === undefined) {
@@ -353,6 +363,7 @@ class Collector {
     return {
       ...this.result(),
       conversationId: this.#conversationId ?? "",
+      isExcerpt: this.#hasExcerptHeader || !fromFirstPost,
       fromFirstPost,
       complete: this.#complete,
       existedBefore: this.#timestamp?.time,
