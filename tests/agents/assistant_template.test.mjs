@@ -98,12 +98,36 @@ test("a long answer is shortened in later prompts, and the oldest turns make roo
   assert.deepEqual(prompt, ["user: two", shortened, "user: three", shortened, "user: shorter please"]);
 });
 
-test("an answer that the provider has cut off says so", async () => {
+test("the history's budget counts bytes, and includes the messages that are still unanswered", async () => {
+  await using bao = await deviceOf("bao");
+  const chinese = (label, length) => label + "中".repeat(length);
+  for (const label of "ab") await exchange(bao, chinese(label, 900), (call) => call.end(chinese(label, 900)));
+  const { prompt } = await exchange(bao, "short");
+  assert.deepEqual(prompt, [`user: ${chinese("b", 900)}`, `assistant: ${chinese("b", 900)}`, "user: short"]);
+
+  for (const label of "cde") await say(bao, chinese(label, 2_000));
+  const shortened = (label) => `${chinese(label, 1_333)} […]`;
+  assert.deepEqual((await exchange(bao, "well?")).prompt, [`user: ${shortened("d")}\n\n${shortened("e")}\n\nwell?`]);
+});
+
+test("only a known normal ending completes an answer or a proposal", async () => {
   await using amy = await deviceOf("amy");
-  for (const reason of ["length", "content_filter"]) {
+  for (const reason of ["length", "content_filter", "error", "abort"]) {
     const { text } = await exchange(amy, reason, (call) => call.end("Half an", reason));
     assert.equal(text, "Half an\n\n[This answer was cut off]");
   }
+  const failed = await exchange(amy, "tea", (call) => call.callTool("propose_order", { item: "tea" }).end("", "error"));
+  assert.deepEqual([failed.text, failed.data], ["[This answer was cut off]", []]);
+  assert.equal((await exchange(amy, "eos", (call) => call.end("All of it", "eos"))).text, "All of it");
+});
+
+test("reasoning is neither signed nor returned to the model, and endless reasoning is cut off", async () => {
+  await using rex = await deviceOf("rex");
+  await exchange(rex, "one", (call) => call.write("<think>Secret</th").end("ink>\n\nFirst"));
+  await exchange(rex, "two", (call) => call.write("Secret ".repeat(6_000)).end("</think>Second"));
+  const { text, prompt } = await exchange(rex, "three", (call) => call.write(`<think>${"Secret ".repeat(20_000)}`));
+  assert.deepEqual(prompt, ["user: one", "assistant: First", "user: two", "assistant: Second", "user: three"]);
+  assert.equal(text, "[This answer was cut off]");
 });
 
 test("a refused prompt gets an apology, and is left out of the next one", async () => {
@@ -221,11 +245,17 @@ test("a card's Yes is never skipped, supersedes nothing, and is in no earlier me
   (await model.next("thanks")).end("Welcome");
 });
 
-test("an answer of 50,000 characters is replaced by an apology", async () => {
+test("an answer is cut off where a post is full, leaving room for the notes", async () => {
   await using hal = await deviceOf("hal");
-  const { text } = await exchange(hal, "go on forever", (call) => call.write("x".repeat(50_000)));
-  assert.equal(text, "Sorry, my reply could not be sent.");
-  await untilLogged(/content-invalid/);
+  const endless = await exchange(hal, "go on forever", (call) => call.write("x".repeat(150_000)));
+  assert.equal(endless.text, `${"x".repeat(32_000)}\n\n[This answer was cut off]`);
+
+  const picture = await hal.attach(new File([PICTURES.png], "cat.png", { type: "image/png" }));
+  const post = await say(hal, [picture]);
+  (await model.next("[image_url]")).fail(500);
+  (await model.next("You cannot open")).end("中".repeat(11_000));
+  const notes = "\n\n[The model could not see an attached picture.]\n\n[This answer was cut off]";
+  assert.equal((await replyTo(hal, post)).text, "中".repeat(10_666) + notes);
 });
 
 test("a picture is sent to the model, and a model that refuses it answers without it", async () => {

@@ -96,7 +96,7 @@ export class Assistant extends AgentObject<Env> {
     const ask = async (pictures: Pictures, maxRetries?: number) => {
       const item = await generate(model, toMessages(turns, pictures), draft, maxRetries);
       const isLeftOut = turns.at(-1)?.files.some((file) => isPicture(file) && !pictures.has(file));
-      if (isLeftOut) draft.append("\n\n[The model could not see an attached picture.]");
+      if (isLeftOut) draft.appendNote("The model could not see an attached picture.");
       return item;
     };
     const files = turns.flatMap((turn) => turn.files);

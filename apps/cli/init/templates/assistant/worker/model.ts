@@ -14,6 +14,8 @@ import {
 } from "ai";
 import { z } from "zod";
 import type { Draft } from "./draft.ts";
+import { ReasoningFilter } from "./reasoning.ts";
+import { byteLength } from "./utf8.ts";
 
 const INSTRUCTIONS = `You are a helpful assistant in a chat app. Answer briefly. You can use Markdown.
 If the user wants to order something, call propose_order. The app then asks the user to confirm with a button.
@@ -41,6 +43,15 @@ export type Model = ReturnType<typeof wrapLanguageModel>;
 /** The maximum total length of the tool call arguments in one answer, in characters. */
 const TOOL_INPUT_MAX = 10_000;
 
+/**
+ * The maximum size of the text and reasoning in one answer. The model may continue after the draft is full, because a
+ * later `</think>` can reveal that the text so far was reasoning.
+ */
+const OUTPUT_BYTES_MAX = 128 * 1024;
+
+/** The finish reasons of a complete answer: the AI SDK's two, and providers' synonyms that it does not translate. */
+const NORMAL_ENDINGS = ["stop", "tool-calls", "eos", "eos_token", "end_turn"];
+
 /** Returns the configured language model, or `undefined` unless MODEL_URL is an HTTP(S) URL and MODEL_NAME is set. */
 export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): Model | undefined {
   if (!MODEL_URL || !/^https?:\/\//.test(MODEL_URL) || !MODEL_NAME) return undefined;
@@ -60,17 +71,20 @@ export async function generate(model: Model, messages: ModelMessage[], draft: Dr
     onError: () => {},
   });
   let item: string | undefined;
+  let ending = "";
   for await (const part of stream) {
     if (part.type === "error") throw RetryError.isInstance(part.error) ? part.error.lastError : part.error;
     // The SDK marks a call as `dynamic` if it names an unknown tool or does not match the schema.
     if (part.type === "tool-call" && !part.dynamic) item ??= part.input.item;
-    if (part.type === "finish" && ["length", "content-filter"].includes(part.finishReason)) draft.end("cut-off");
+    if (part.type === "finish")
+      ending = part.finishReason === "other" ? (part.rawFinishReason ?? "") : part.finishReason;
   }
+  if (!NORMAL_ENDINGS.includes(ending) || draft.isTruncated) draft.end("cut-off");
   return item;
 }
 
 /**
- * Returns middleware that appends the model's text to `draft` and hides all deltas from `streamText`. That function
+ * Returns middleware that appends the model's answer to `draft` and hides all deltas from `streamText`. That function
  * retains about 1 KB per delta until the answer ends, so a few dozen long answers would exceed a Durable Object's 128
  * MB of memory.
  */
@@ -78,14 +92,17 @@ function streamInto(draft: Draft): LanguageModelMiddleware {
   return {
     async wrapStream({ doStream }) {
       const { stream, ...rest } = await doStream();
+      const filter = new ReasoningFilter(draft);
+      let outputBytes = 0;
       let toolInputLength = 0;
       const others = stream.pipeThrough(
         new TransformStream({
           transform(part, output) {
-            if (part.type === "text-delta") draft.append(part.delta);
+            if (part.type === "text-delta") filter.write(part.delta);
+            if (part.type === "text-delta" || part.type === "reasoning-delta") outputBytes += byteLength(part.delta);
             else if (part.type === "tool-input-delta") toolInputLength += part.delta.length;
-            else if (part.type !== "reasoning-delta") output.enqueue(part);
-            if (toolInputLength > TOOL_INPUT_MAX) draft.end("cut-off");
+            else output.enqueue(part);
+            if (outputBytes > OUTPUT_BYTES_MAX || toolInputLength > TOOL_INPUT_MAX) draft.end("cut-off");
           },
         }),
       );

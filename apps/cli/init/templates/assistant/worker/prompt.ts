@@ -12,12 +12,14 @@ import {
 import type { ModelMessage } from "ai";
 import { proposedItem, readChoice } from "./orders.ts";
 import type { Pictures } from "./pictures.ts";
+import { byteLength, truncate } from "./utf8.ts";
 
 /**
- * The limits on how much history the model reads in addition to the message that it is answering. 10,000 characters of
- * English fit into a 4,096-token context. Long posts are truncated so that they do not crowd out the rest.
+ * The limits on how much history the model reads in addition to the message that it is answering. They count UTF-8
+ * bytes, which track tokens far better than characters do: 10,000 bytes are roughly 2,500 tokens of English, and more
+ * in other scripts, but never over 10,000. Long posts are truncated so that they do not crowd out the rest.
  */
-const HISTORY_MAX = { posts: 30, characters: 10_000, charactersPerPost: 4_000 };
+const HISTORY_MAX = { posts: 30, bytes: 10_000, bytesPerPost: 4_000 };
 
 /** The reply sent when the provider rejects a prompt. */
 export const REJECTED = 'Sorry, the model did not accept that request. Please rephrase it, or press "New chat".';
@@ -69,7 +71,11 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
     if (reply.text !== REJECTED) turns.push({ ...turnOf(posts, message), reply });
     posts = [];
   }
-  return [...newestThatFit(turns), turnOf([...posts, message], message)];
+  // The posts that are still unanswered count as history too, and take priority because they are the newest.
+  const budget = new HistoryBudget();
+  const unanswered = budget.takeNewest(posts, (post) => turnOf([post], message).text);
+  const answered = budget.takeNewest(turns, ({ text, reply }) => text + (reply?.text ?? ""));
+  return [...answered, turnOf([...unanswered, message], message)];
 }
 
 function turnOf(posts: Post[], message: Message): Turn {
@@ -81,17 +87,21 @@ function turnOf(posts: Post[], message: Message): Turn {
 }
 
 function shorten(text: string): string {
-  const { charactersPerPost } = HISTORY_MAX;
-  return text.length > charactersPerPost ? `${text.slice(0, charactersPerPost).toWellFormed()} […]` : text;
+  const start = truncate(text, HISTORY_MAX.bytesPerPost);
+  return start === text ? text : `${start} […]`;
 }
 
-function newestThatFit(turns: Turn[]): Turn[] {
-  let characters = 0;
-  const lastLeftOut = turns.findLastIndex(({ text, reply }) => {
-    characters += text.length + (reply?.text.length ?? 0);
-    return characters > HISTORY_MAX.characters;
-  });
-  return turns.slice(lastLeftOut + 1);
+class HistoryBudget {
+  #bytesLeft = HISTORY_MAX.bytes;
+
+  /** Returns the last items whose text fits into the budget. Once one does not fit, later calls return nothing. */
+  takeNewest<T>(items: T[], textOf: (item: T) => string): T[] {
+    const lastLeftOut = items.findLastIndex((item) => {
+      this.#bytesLeft -= byteLength(textOf(item));
+      return this.#bytesLeft < 0;
+    });
+    return items.slice(lastLeftOut + 1);
+  }
 }
 
 /** Converts turns into model messages with alternating roles, which some models require. */
