@@ -10,6 +10,7 @@ import type { PostMark } from "../rules/display/types.js";
  */
 export type Doubt =
   | PostMark["kind"]
+  | "left-out"
   | "date"
   | "unchecked-file"
   | "unsent-file"

@@ -86,7 +86,7 @@ function confirmationText(word: Completeness, members: VerifiedExport["members"]
 }
 
 function completeness(result: VerifiedExport): Finding {
-  const { complete, members, posts, fromFirstPost } = result;
+  const { complete, members, posts, isExcerpt, fromFirstPost } = result;
   const asked = { topic: "completeness", question: "Is it the whole conversation?" } as const;
   if (!fromFirstPost)
     return {
@@ -98,6 +98,10 @@ function completeness(result: VerifiedExport): Finding {
         "Earlier messages are left out, and later ones may be too. Messages are numbered from the start of the excerpt.",
       ],
     };
+  if (isExcerpt) {
+    const details = ["It starts with the conversation's first message, but later ones may be left out."];
+    return { ...asked, support: "none", doubts: ["open-end"], answer: "Not proven, because it is an excerpt", details };
+  }
   if (complete.length === 0) {
     const details = [
       "No one has signed to confirm where this file ends. It may be a bare history (the messages without an export's header and ending), or someone may have removed the header, the ending and the last messages.",
@@ -160,8 +164,9 @@ function order(messages: readonly ReportedMessage[]): Finding[] {
   const asked = { topic: "order", question: "Does each reply follow the message it answers?" } as const;
   const { which, details, doubts } = marked(messages, ({ topic }) => topic === "order");
   if (details.length > 0) {
-    const why =
-      "Messages often cross by chance. But a member can also slip one in ahead of a reply, or replace one that the others have read but not yet signed.";
+    const why = doubts.every((doubt) => doubt === "left-out")
+      ? "This is normal in an excerpt. To see the earlier messages, ask for the full export."
+      : "Messages often cross by chance. But a member can also slip one in ahead of a reply, or replace one that the others have read but not yet signed.";
     const warned = marked(messages, ({ topic, isWarning }) => topic === "order" && isWarning);
     const answer = warned.doubts.length > 0 ? `In doubt for ${warned.which}` : `Check the note on ${which}`;
     return [{ ...asked, support: "partial", doubts, answer, details: [...details, why] }];

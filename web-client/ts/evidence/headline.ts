@@ -43,8 +43,8 @@ export function provenText(result: VerifiedExport, isKeyTrusted: boolean): strin
  * string if the file is proven complete.
  */
 export function openEndText(result: VerifiedExport): string {
-  const { complete, fromFirstPost } = result;
-  if (!fromFirstPost) return "the file is only an excerpt";
+  const { complete, isExcerpt } = result;
+  if (isExcerpt) return "the file is only an excerpt";
   if (complete.length === 0) return "no one has confirmed that there are no later messages";
   const waiting = complete.filter(hasMore);
   const silent = silentOf(result);
@@ -60,11 +60,22 @@ export function openEndText(result: VerifiedExport): string {
 }
 
 /**
- * Returns a line that gives the time as of which the file is known to be complete, or else advises how to obtain any
- * missing messages.
+ * Returns a line that says what an excerpt cannot show. Only a conversation's first post needs every member's
+ * signature, so a file without that post does not prove that a member who signed nothing ever took part.
+ */
+function excerptText(result: VerifiedExport): string {
+  const leftOut = "Earlier and later messages are left out, and can change what these mean.";
+  const nonSigners = result.members.filter(({ agent }) => reachOf(agent, result) === 0);
+  if (result.fromFirstPost || nonSigners.length === 0) return leftOut;
+  return `${leftOut} Nothing here is signed by ${whoText(nonSigners, result)}, who may never have joined the conversation.`;
+}
+
+/**
+ * Returns a line that gives the time as of which the file is known to be complete, or else says which messages may be
+ * missing.
  */
 export function completenessText(result: VerifiedExport): string {
-  if (!result.fromFirstPost) return "Earlier and later messages may be missing. Ask for the full export.";
+  if (result.isExcerpt) return excerptText(result);
   if (openEndText(result) === "") return `Complete as of ${timeText(confirmedAt(result))}.`;
   const silent = silentOf(result);
   const request = silent.length > 0 ? `Ask ${whoText(silent, result)} for their export.` : "Ask for a newer export.";
@@ -75,7 +86,8 @@ export function completenessText(result: VerifiedExport): string {
 
 /**
  * Returns a line that directs the reader to the file's `warnings`, or to its notes if there are no warnings. Returns
- * `undefined` if there are neither.
+ * `undefined` if there are neither. The note `left-out` does not count, because the previous line already says that
+ * messages are left out.
  */
 export function cautionText(messages: readonly ReportedMessage[], warnings: readonly Doubt[]): string | undefined {
   if (warnings.length > 0) {
@@ -85,7 +97,7 @@ export function cautionText(messages: readonly ReportedMessage[], warnings: read
     const which = warned && hasAll ? `the warning on message ${warned.number}` : "the warnings in this report";
     return `Do not rely on this file until you have read ${which}.`;
   }
-  const noted = messages.filter(({ marks }) => marks.length > 0);
+  const noted = messages.filter(({ marks }) => marks.some(({ kind }) => kind !== "left-out"));
   if (noted.length > 1) return `Read the notes on ${noted.length} messages before you rely on them.`;
   return noted[0] && `Read the note on message ${noted[0].number} before you rely on that message.`;
 }

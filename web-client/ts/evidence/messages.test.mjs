@@ -19,6 +19,7 @@ const context = (after, more) => data({ conclave: "context", at: NOW, after: aft
 function report(...posts) {
   return reportMessages({
     verified: true,
+    fromFirstPost: true,
     states: [],
     complete: [{ agent: "agent:ida", posts: 1, time: "2026-10-21T11:00:00Z" }],
     existedBefore: "2026-10-21T12:00:00Z",

@@ -24,6 +24,7 @@ export interface Mark {
    * The kind of mark. The kinds are the same as on a view's rows, except that a report gives `no-context` to every
    * reply without a context. These appear only in reports:
    *
+   * - `left-out`: the message may answer one that precedes the excerpt.
    * - `date`: the message's date contradicts another date.
    * - `unchecked-file`: an attached file was not compared with a supplied one.
    * - `unsent-file`: the message refers to a supplied file, but the members could not have downloaded it.
@@ -32,7 +33,7 @@ export interface Mark {
    *
    * @beta
    */
-  readonly kind: PostMark["kind"] | "date" | "unchecked-file" | "unsent-file";
+  readonly kind: PostMark["kind"] | "left-out" | "date" | "unchecked-file" | "unsent-file";
   /**
    * Whether the mark is a warning. If not, it is a *note*, which affects neither the verdict nor the exit status. Do
    * not display a note as a warning.
@@ -87,6 +88,7 @@ const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
 };
 
 const OWN_WORD = "That is the author's own claim.";
+const LEFT_OUT = "May answer a message that is not in this excerpt.";
 
 function markText(mark: PostMark, author: string, number: number): string {
   switch (mark.kind) {
@@ -134,12 +136,23 @@ function datedOf(post: HistoryEntry, transcript: Transcript): DatedPost {
 }
 
 /**
+ * Returns whether a post replies to its own `after` post, and that post precedes the excerpt. Any other absent
+ * `replyTo` remains a warning, because it could be an uncertified post that was later replaced.
+ */
+function repliesAcrossCut(post: HistoryEntry, transcript: Transcript): boolean {
+  const { after, replyTo } = readingOf(post.content).context ?? {};
+  return transcript.isCut && replyTo !== undefined && replyTo === after && transcript.indexOf(replyTo) === undefined;
+}
+
+/**
  * Returns the verified posts of an export as report messages, with their marks. Positions count from 0 at the file's
  * first post, even in an excerpt.
  */
 export function reportMessages(result: ExportVerification, files: readonly ReportedFile[] = []): ReportedMessage[] {
   const { posts, members } = result;
-  const transcript = new Transcript().update(posts);
+  // Only the first record decides this. If the header did, relabelling a whole export would erase its warnings.
+  const isCut = result.verified && !result.fromFirstPost;
+  const transcript = new Transcript(isCut).update(posts);
   const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
   const retired = (result.verified ? result.states : []).filter(
     ({ state }) => state === "retired" || state === "suspended",
@@ -158,16 +171,19 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
     const { parts, at, quotation, isRetired, ...display } = displayOf(transcript, index, stateOf);
     const number = post.position + 1;
     const author = nameOf(post.author);
+    const isBeforeFirstReply = firstReply < 0 || index < firstReply;
+    const isReplyAcrossCut = repliesAcrossCut(post, transcript);
+    const found = display.marks.filter(({ kind }) => !(isReplyAcrossCut && kind === "stray-reply"));
     // The `no-context` mark means that a reply does not record which posts its author was shown. A conversation view
     // adds it only where the order of posts suggests that one was slipped in before the reply. A report adds it to
     // every such reply, because no order can rule that out.
-    const lacksContext = firstReply >= 0 && index >= firstReply && at === undefined;
-    const found = [...display.marks];
+    const lacksContext = !isBeforeFirstReply && at === undefined;
     if (lacksContext && !found.some(({ kind }) => kind === "no-context"))
       found.unshift({ kind: "no-context", meant: undefined });
     const marks = found.map((mark) =>
       markOf(mark.kind, mark.kind === "disguise" ? "wording" : "order", markText(mark, author, number)),
     );
+    if (isReplyAcrossCut || (isCut && isBeforeFirstReply)) marks.push(markOf("left-out", "order", LEFT_OUT));
     const date = dates.get(post.position);
     if (date !== undefined) marks.push(markOf("date", "dates", date));
     marks.push(...(fileMarks.get(number) ?? []));

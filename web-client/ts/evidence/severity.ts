@@ -14,7 +14,7 @@ import type { Doubt } from "./finding.js";
 export type Severity = "warning" | "open-end" | "note";
 
 /** The doubts that are only notes and do not affect the verdict, most serious first. */
-export const NOTES = ["overtaking", "crossed", "reordered", "no-context", "unchecked-file"] as const;
+export const NOTES = ["overtaking", "crossed", "reordered", "no-context", "left-out", "unchecked-file"] as const;
 export type Note = (typeof NOTES)[number];
 
 export const isNote = (doubt: Doubt): doubt is Note => NOTES.some((note) => note === doubt);

@@ -49,7 +49,14 @@ test("a row has every field that the report shows of its post", () => {
     post("b"),
     post("c", { author: OWN, content: withContext("yes", { at: 7e11, after: hashOf("b"), replyTo: hashOf("a") }) }),
   );
-  const report = reportMessages({ verified: true, complete: [], states: [], members: [], posts: entries });
+  const report = reportMessages({
+    verified: true,
+    fromFirstPost: true,
+    complete: [],
+    states: [],
+    members: [],
+    posts: entries,
+  });
   const shown = rows(entries);
   assert.deepEqual(
     shown.map(({ text }) => text),
@@ -77,7 +84,14 @@ test("a part in a form that Conclave no longer has is shown whole, as data, in a
     const data = { type: "data", value };
     const json = JSON.stringify(value);
     const entries = history(post("a", { content: [data] }), post("b", { content: [...textPart("Yes"), data] }));
-    const report = reportMessages({ verified: true, complete: [], states: [], members: [], posts: entries });
+    const report = reportMessages({
+      verified: true,
+      fromFirstPost: true,
+      complete: [],
+      states: [],
+      members: [],
+      posts: entries,
+    });
     assert.deepEqual(
       rows(entries).map(({ text }) => text),
       [json, `Yes\n${json}`],

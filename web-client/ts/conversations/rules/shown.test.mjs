@@ -57,7 +57,14 @@ const kindsOf = (yes, shown) => shown.find(({ hash }) => hash === yes.hash).mark
  */
 function marksOf(yes, history) {
   const posts = certified(history);
-  const messages = reportMessages({ verified: true, complete: [], states: [], members: [], posts });
+  const messages = reportMessages({
+    verified: true,
+    fromFirstPost: true,
+    complete: [],
+    states: [],
+    members: [],
+    posts,
+  });
   const kinds = messages[history.findIndex(({ hash }) => hash === yes.hash)].marks.map(({ kind }) => kind);
   assert.deepEqual(kindsOf(yes, rowsOf(posts)), kinds);
   return kinds;

@@ -65,6 +65,9 @@ function anchorOf(transcript: Transcript, index: number, after: string | null): 
   if (after === null) return -1;
   const named = transcript.indexOf(after);
   if (named !== undefined) return named < index ? named : "missing";
+  // An honest author's `after` is certified, so it cannot have been replaced and must precede the cut. That is not true
+  // of the posts in the context's lists, whose absence is still a warning.
+  if (transcript.isCut) return -1;
   if (transcript.hasStart || transcript.isBelowGap(index)) return "missing";
   // The `after` post may precede the loaded range, or may not exist. That matters only if another member's post is
   // loaded above this one.

@@ -10,10 +10,20 @@ import { commonPrefixLength } from "../util/common_prefix.js";
 export type TranscriptPost = Post & { readonly position?: number };
 
 export class Transcript {
+  /**
+   * Whether the posts come from a file that leaves out the conversation's earlier posts. Unlike a view's older pages,
+   * those can never be loaded. No record proves its position, so such posts are numbered from the start of the file and
+   * `hasStart` is `true`.
+   */
+  readonly isCut: boolean;
   #posts: readonly TranscriptPost[] = [];
   #gapAt = Infinity;
   readonly #byHash = new Map<string, number>();
   readonly #byAuthor = new Map<AgentAddress, number[]>();
+
+  constructor(isCut = false) {
+    this.isCut = isCut;
+  }
 
   /**
    * Replaces the posts, re-indexing only from the first one that changed. `belowGap` is the first post after the gap,
@@ -35,7 +45,7 @@ export class Transcript {
     return this;
   }
 
-  /** Whether the transcript starts with the conversation's first post. */
+  /** Whether the transcript starts with post number 1, so that there are no earlier posts to load. */
   get hasStart(): boolean {
     return (this.#posts[0]?.position ?? 0) === 0;
   }

@@ -32,8 +32,8 @@ export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
 
 /**
  * Returns the unverified Registry key from the start of an export, or the reason why the file cannot be read. Returns
- * `undefined` for a file that starts directly with the history, such as an excerpt, because it has no header to hold a
- * key.
+ * `undefined` for a file that starts directly with the history, such as a post's proof from version 0.7.0, because it
+ * has no header to hold a key.
  */
 export function keyInFile(start: string): Ed25519Jwk | undefined | "older-format" | "malformed" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];

@@ -1,0 +1,201 @@
+// Tests the report on an excerpt: an honest receipt has no warnings, and cutting a history cannot hide a replaced post.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import * as fc from "fast-check";
+import { scaled } from "../../../tests/support/scale.mjs";
+import { withContext } from "../rules/content/context.ts";
+import { reportMessages } from "./messages.ts";
+import { verdictOf } from "./report.ts";
+import { explainExport } from "./wording.ts";
+
+const TIME = "2026-10-21T12:00:00Z";
+const LEFT_OUT = "Earlier and later messages are left out, and can change what these mean.";
+
+const hash = (number) => `pit_${String(number).padStart(43, "0")}`;
+/** The hash of a post that was announced, but then replaced or withdrawn. */
+const REPLACED = hash(99);
+
+const memberOf = (name) => ({ agent: `agent:${name}`, agentId: `agt_${name}`, principalId: "prn_1", issuedAt: TIME });
+const SHOP = memberOf("shop");
+const ANN = { ...memberOf("laptop"), user: "user:ann" };
+const EVE = memberOf("eve");
+
+/** Builds a history from posts given as an author and a context (or `null` for none). Post N has the hash `hash(N)`. */
+function historyOf(...posts) {
+  return posts.map(([{ agent }, context], position) => ({
+    position,
+    hash: hash(position + 1),
+    author: agent,
+    content:
+      context === null
+        ? [{ type: "text", text: "Hello" }]
+        : withContext("Hello", { at: Date.parse(TIME), after: null, ...context }),
+    actionSigners: [SHOP, ANN],
+    durabilitySigners: [SHOP, ANN],
+  }));
+}
+
+/** Returns the result of `verify` for the excerpt of `history` from position `from` to `to` inclusive. */
+function excerptOf(history, from, to = history.length - 1, members = [SHOP, ANN]) {
+  return {
+    verified: true,
+    isExcerpt: true,
+    fromFirstPost: from === 0,
+    existedBefore: TIME,
+    members,
+    anchors: [],
+    complete: [],
+    states: members.map(({ agent }) => ({ agent, state: "active" })),
+    posts: history.slice(from, to + 1).map((post, position) => ({ ...post, position })),
+  };
+}
+
+const wholeExportOf = (history) => ({ ...excerptOf(history, 0), isExcerpt: false });
+
+function report(result) {
+  const explanation = explainExport(result, true);
+  const kinds = explanation.messages.map(({ marks }) => marks.map(({ kind }) => kind));
+  return { ...explanation, kinds, verdict: verdictOf(explanation.findings) };
+}
+
+const REQUEST = [ANN, {}];
+const PROPOSAL = [SHOP, { after: hash(1), replyTo: hash(1) }];
+const YES = [ANN, { after: hash(2), replyTo: hash(2) }];
+
+/** Returns the report on a proposal and the `replies` to it, without the request that led to the proposal. */
+const receipt = (...replies) => report(excerptOf(historyOf(REQUEST, PROPOSAL, ...replies), 1));
+
+for (const [name, context] of [
+  ["was certified", { after: hash(2) }],
+  ["was uncertified and followed an omitted post", { after: hash(1), announced: [hash(2)] }],
+  ["was uncertified and the first post that the user saw", { after: null, announced: [hash(2)] }],
+]) {
+  test(`an honest receipt is grey and has no mark on the yes, if the proposal ${name}`, () => {
+    const { verdict, headline, advice, kinds, messages } = receipt([ANN, { ...context, replyTo: hash(2) }]);
+    assert.equal(verdict, "open-ended");
+    assert.match(
+      headline,
+      /^These 2 messages, in this order, are signed by .*\bann\b.*, but the file is only an excerpt$/,
+    );
+    assert.deepEqual(advice, [LEFT_OUT]);
+    assert.deepEqual(kinds, [["left-out"], []]);
+    assert.equal(messages[0].marks[0].text, "May answer a message that is not in this excerpt.");
+    assert.equal(messages[1].repliesTo.title, "In reply to message 1, from shop");
+  });
+}
+
+for (const [name, context, kinds, verdict] of [
+  ["had not seen the proposal", { after: hash(1) }, ["crossed"], "open-ended"],
+  ["quotes its omitted `after`", { after: hash(1), replyTo: hash(1) }, ["crossed", "left-out"], "open-ended"],
+  ["has no context", null, ["no-context"], "open-ended"],
+  ["quotes another omitted post", { after: hash(2), replyTo: hash(1) }, ["stray-reply"], "partial"],
+  ["quotes a replaced post", { after: hash(1), announced: [hash(2)], replyTo: REPLACED }, ["stray-reply"], "partial"],
+  ["had seen a replaced post", { after: hash(1), announced: [REPLACED] }, ["missing"], "partial"],
+  ["was shown a replaced post while typing", { after: hash(2), meanwhile: [REPLACED] }, ["missing"], "partial"],
+  [
+    "claims to follow and quote a later post",
+    { after: hash(4), replyTo: hash(4) },
+    ["missing", "stray-reply"],
+    "partial",
+  ],
+  ["was shown other posts", { after: hash(1), otherPosts: true }, ["other-posts"], "partial"],
+]) {
+  test(`the verdict box of an excerpt points to a reply that ${name}`, () => {
+    const explained = receipt([ANN, context], [SHOP, { after: hash(3) }]);
+    assert.deepEqual([explained.kinds[1], explained.verdict], [kinds, verdict]);
+    assert.match(explained.advice[1], /the (note|warning) on message 2\b/);
+  });
+}
+
+test("every message before the first change of author may answer an omitted one", () => {
+  const history = historyOf(REQUEST, [SHOP, { after: hash(1) }], [SHOP, null], [ANN, { after: hash(3) }]);
+  assert.deepEqual(report(excerptOf(history, 1)).kinds, [["left-out"], ["left-out"], []]);
+  assert.deepEqual(report(excerptOf(history, 1, 2)).kinds, [["left-out"], ["left-out"]]);
+});
+
+test("the finding on a receipt's order does not suggest that messages crossed", () => {
+  const { details } = receipt(YES).findings.find(({ topic }) => topic === "order");
+  assert.doesNotMatch(details.join(" "), /cross|slip/);
+});
+
+test("an excerpt that starts with the first post is grey too, and has no `left-out` note", () => {
+  const { verdict, headline, advice, kinds, findings } = report(excerptOf(historyOf(REQUEST, PROPOSAL, YES), 0));
+  assert.deepEqual([verdict, advice, kinds], ["open-ended", [LEFT_OUT], [[], [], []]]);
+  assert.match(headline, /, but the file is only an excerpt$/);
+  assert.match(findings[0].answer, /it is an excerpt$/);
+});
+
+test("relabelling a whole export as an excerpt erases no warning", () => {
+  const history = historyOf(REQUEST, [SHOP, { after: REPLACED, replyTo: REPLACED }]);
+  for (const result of [wholeExportOf(history), excerptOf(history, 0)]) {
+    const { verdict, kinds } = report(result);
+    assert.deepEqual([verdict, kinds], ["partial", [[], ["missing", "stray-reply"]]]);
+  }
+});
+
+test("the verdict box says that a member who signed nothing in an excerpt may never have joined", () => {
+  const history = historyOf(REQUEST, PROPOSAL, YES);
+  const adviceFrom = (from) => report(excerptOf(history, from, 2, [SHOP, ANN, EVE])).advice;
+  assert.deepEqual(adviceFrom(1), [
+    `${LEFT_OUT} Nothing here is signed by eve, who may never have joined the conversation.`,
+  ]);
+  assert.deepEqual(adviceFrom(0), [LEFT_OUT]);
+});
+
+test("a post's proof from version 0.7.0, which has no timestamp, is yellow", () => {
+  const proof = { ...excerptOf(historyOf(REQUEST, PROPOSAL), 1), existedBefore: undefined, states: [] };
+  assert.equal(report(proof).verdict, "partial");
+});
+
+/**
+ * Generates the post at `position` in a history of `length` posts. Any post can list or quote any other, including one
+ * that was replaced. The `after` of an honest author is an earlier certified post, but Eve's can be anything.
+ */
+function arbitraryPost(position, length) {
+  const certified = Array.from({ length }, (_, index) => hash(index + 1));
+  const others = [...certified.toSpliced(position, 1), REPLACED, hash(98)];
+  return fc.constantFrom(SHOP, ANN, EVE).chain((author) => {
+    const context = fc
+      .record({
+        after: fc.constantFrom(null, ...(author === EVE ? others : certified.slice(0, position))),
+        listed: fc.shuffledSubarray(others, { maxLength: 2 }),
+        announcedCount: fc.nat(2),
+        replyTo: fc.constantFrom(undefined, ...others),
+        otherPosts: fc.option(fc.constant(undefined), { nil: true }),
+      })
+      .map(({ listed, announcedCount, ...fields }) =>
+        fields.otherPosts
+          ? fields
+          : { ...fields, announced: listed.slice(0, announcedCount), meanwhile: listed.slice(announcedCount) },
+      );
+    return fc.tuple(fc.constant(author), fc.option(context));
+  });
+}
+
+const arbitraryPosts = fc
+  .integer({ min: 2, max: 5 })
+  .chain((length) => fc.tuple(...Array.from({ length }, (_, position) => arbitraryPost(position, length))));
+
+const orderWarningsOf = (result) =>
+  reportMessages(result).map(({ marks }) =>
+    marks.filter(({ topic, isWarning }) => topic === "order" && isWarning).map(({ kind }) => kind),
+  );
+
+test("no cut removes an order warning from an honest author's message", async () => {
+  const keepsWarnings = fc.property(arbitraryPosts, (posts) => {
+    const history = historyOf(...posts);
+    const uncut = orderWarningsOf(wholeExportOf(history));
+    for (let from = 0; from < history.length; from++) {
+      for (let to = from; to < history.length; to++) {
+        for (const [index, kept] of orderWarningsOf(excerptOf(history, from, to)).entries()) {
+          const position = from + index;
+          if (history[position].author === EVE.agent) continue;
+          const lost = uncut[position].filter((kind) => !kept.includes(kind));
+          assert.deepEqual(lost, [], `the cut from ${from} to ${to} removes a warning at position ${position}`);
+        }
+      }
+    }
+  });
+  await fc.assert(keepsWarnings, { numRuns: scaled(1000) });
+});
