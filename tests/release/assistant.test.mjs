@@ -23,6 +23,9 @@ Pay &#x202E;001 at <https://bank.example@evil.test/> or https://plain.example/pa
 let x = 1;
 \`\`\`
 
+1. 2*3*4
+7. days
+
 [a]: # (Plus 500 a month.)`;
 
 describe("the assistant template", () => {
@@ -101,7 +104,7 @@ describe("the assistant template", () => {
     assert.equal(await draft.count(), 0);
   });
 
-  test("only the assistant's Markdown is formatted, it loads nothing, and its signed text is one click away", async () => {
+  test("only the assistant's Markdown is formatted, it loads and hides nothing, and its source is available", async () => {
     await send(dana, "Show **Markdown**");
     (await model.next("Markdown")).end(MARKDOWN);
     await showsCertified(dana, "let x = 1;");
@@ -110,17 +113,19 @@ describe("the assistant template", () => {
     assert.equal(await post.locator("pre").innerText(), "let x = 1;\n");
     assert.equal(await post.locator(".markdown img").count(), 0);
     assert.equal(await post.locator(".markdown a[href^=javascript]").count(), 0);
-    assert.match(await post.innerText(), /your bank \(evil\.example\)/);
+    assert.match(await post.innerText(), /your bank \(https:\/\/evil\.example\/login\)/);
     assert.match(await post.innerText(), /⟨U\+202E⟩001 at \S+ \(evil\.test\) or https:\/\/plain\.example\/path\n/);
-    assert.doesNotMatch(await post.innerText(), /Plus 500/);
+    assert.match(await post.innerText(), /2\*3\*4[^]*Plus 500/);
+    assert.equal(await post.locator(".markdown li").last().getAttribute("value"), "7");
     await assertAccessibleInBothThemes(dana);
     await post.getByText("Signed text").click();
-    assert.match(await post.innerText(), /Plus 500/);
+    assert.match(await post.innerText(), /\*\*bold\*\*/);
   });
 
-  test("Markdown that would expand to a huge or deep tree is shown unformatted", async () => {
+  test("Markdown that would expand to a huge or deep tree, or lose text, is shown unformatted", async () => {
     const table = `${"|a".repeat(400)}|\n${"|-".repeat(400)}|\n${"b\n".repeat(1_000)}`;
-    for (const [name, text] of Object.entries({ table, lists: `${"- ".repeat(15_000)}a` })) {
+    const cells = "| a |\n|-|\n| b | Plus 500 a month |";
+    for (const [name, text] of Object.entries({ table, cells, lists: `${"- ".repeat(15_000)}a` })) {
       await send(dana, `Draw ${name}`);
       (await model.next(name)).end(`Hostile ${name}\n\n${text}`);
       await dana.locator(".conclave-post .unformatted", { hasText: `Hostile ${name}` }).waitFor();

@@ -1,9 +1,9 @@
-// Where the links in the assistant template's Markdown end. web-client/ts/rules/content/links.test.mjs tests plain
-// text.
+// What the assistant template's Markdown shows, and where its links end. web-client/ts/rules/content/links.test.mjs
+// tests links in plain text.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseMarkdown } from "../../apps/cli/init/templates/assistant/src/markdown_tokens.ts";
+import { isLossless, parseMarkdown } from "../../apps/cli/init/templates/assistant/src/markdown_tokens.ts";
 
 /** Also checks that the drawn tokens still form a tree. */
 function linksOf(/** @type {string} */ text) {
@@ -64,4 +64,48 @@ test("a bracket, a quote or a dash ends a link, even if a word follows directly"
   const url = "https://example.org";
   for (const text of [`${url}’s page`, `${url}'s page`, `(${url})and`, `**${url}**’s`, `${url}—or not`])
     assert.deepEqual(linksOf(text), [url], text);
+});
+
+/** Returns the text that the page renders, or `undefined` if it falls back to the unformatted source. */
+function shownOf(/** @type {string} */ text) {
+  const tokens = parseMarkdown(text);
+  return isLossless(text, tokens) ? tokens.map(({ hidden, content }) => (hidden ? "" : content)).join("") : undefined;
+}
+
+test("text that Markdown would hide is shown", () => {
+  for (const text of [
+    "[a]: # (Plus 500)",
+    "[Plus 500]: https://example.org",
+    '[a](https://example.org "Plus 500")',
+    "[](<Plus 500>)",
+    "[https://bank.ex](<https://example.org/Plus 500>)ample",
+    "![a](<Plus 500>)",
+    "[![a](b 'Plus 500')](https://example.org)",
+    "```js Plus 500\nlet x;\n```",
+    "<!-- Plus 500 -->",
+  ])
+    assert.match(shownOf(text) ?? "", /Plus 500/, text);
+  assert.equal(shownOf("[https://example.org](https://example.org)"), "https://example.org");
+});
+
+test("Markdown is not formatted if the parser drops some of its text", () => {
+  for (const text of ["| a |\n|-|\n| b | Plus 500 |", "> | a |\n> |-|\n> | b | 💸 |", `${">".repeat(200)} Plus 500`])
+    assert.equal(shownOf(text), undefined, text);
+});
+
+test("ordinary Markdown is formatted", () => {
+  for (const text of [
+    "# Title #\n\nText\n===\n\n---\n\n> **a** _b_ ~~c~~ \\* &copy; &amp; AT&T  \nnext",
+    "1. a\n1. b\n   - c\n   + d\n\n10) e",
+    "| a | b |\n|:-|-:|\n| `c \\| d` |",
+    "~~~html\n<p>&copy; &lt; \\n</p>\n~~~\n\n    indented\n\n```py\nunclosed",
+    "https://example.org/a%20b?c=1&d=2 <https://例え.jp/> ann@example.org [a](https://example.org/%E4%B8%AD)",
+  ])
+    assert.notEqual(shownOf(text), undefined, text);
+});
+
+test("asterisks between operands are kept, and others still mark emphasis", () => {
+  for (const text of ["2*3*4", "2**3**4", "a*b + c*d", "(1+2)*3*(4+5)", "长*宽*高", "٢*٣*٤"])
+    assert.equal(shownOf(text), text);
+  assert.equal(shownOf("*a* **2*3** 这是**重点**内容"), "a 2*3 这是重点内容");
 });

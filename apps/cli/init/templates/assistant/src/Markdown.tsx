@@ -5,7 +5,7 @@
 import { markHidden } from "@conclave/client";
 import type { Token } from "markdown-it";
 import { createElement, memo, type ReactNode } from "react";
-import { parseMarkdown } from "./markdown_tokens.ts";
+import { isLossless, parseMarkdown } from "./markdown_tokens.ts";
 
 /**
  * The limits beyond which text is shown unformatted. A few kilobytes of Markdown can expand into a huge table or a very
@@ -16,7 +16,7 @@ const DEPTH_MAX = 40;
 
 export const Markdown = memo(function Markdown({ text }: { text: string }) {
   const tokens = parseMarkdown(text);
-  const nodes = tokens.length <= TOKENS_MAX ? toNodes(tokens) : undefined;
+  const nodes = tokens.length <= TOKENS_MAX && isLossless(text, tokens) ? toNodes(tokens) : undefined;
   return <div className="markdown">{nodes ?? <p className="unformatted">{markHidden(text)}</p>}</div>;
 });
 
@@ -49,6 +49,8 @@ function leaf({ type, content }: Token, key: number): ReactNode {
       return <br key={key} />;
     case "hr":
       return <hr key={key} />;
+    case "detail":
+      return <bdi key={key}>{text}</bdi>;
     case "code_inline":
       return <code key={key}>{text}</code>;
     case "code_block":
@@ -68,13 +70,15 @@ function leaf({ type, content }: Token, key: number): ReactNode {
 }
 
 function container(opening: Token, children: ReactNode[], key: number): ReactNode {
-  if (opening.tag !== "a") return createElement(opening.tag, { key, start: opening.attrGet("start") }, children);
+  // Number each list item as it was written, because the browser would count up from the first.
+  if (opening.tag === "li") return createElement("li", { key, value: opening.info || undefined }, children);
+  if (opening.tag !== "a") return createElement(opening.tag, { key }, children);
   const href = String(opening.attrGet("href"));
   if (!/^https?:\/\//.test(href) || !URL.canParse(href)) return <span key={key}>{children}</span>;
-  // Link text can claim any destination, so show the real host after it, unless the text already starts with the link's
-  // origin.
+  // Every link's URL is shown, but one such as `https://bank.example@evil.test` can mislead. Add the real host unless
+  // the URL starts with it.
   const { host, origin } = new URL(href);
-  const showsHost = children.length === 1 && `${children[0]}/`.startsWith(`${origin}/`);
+  const showsHost = `${href}/`.startsWith(`${origin}/`);
   return (
     <span key={key}>
       <a href={href} target="_blank" rel="noopener noreferrer nofollow" dir="auto">

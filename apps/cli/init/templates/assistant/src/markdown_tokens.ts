@@ -1,9 +1,14 @@
-// Parses Markdown into the flat list of tokens that `Markdown.tsx` renders, and corrects markdown-it's detection of
-// where a link ends.
+// Parses Markdown into the flat list of tokens that `Markdown.tsx` renders. The text is signed, so this file reveals
+// whatever Markdown would normally hide. It also corrects markdown-it's detection of where a link ends.
 
 import MarkdownIt, { type Token } from "markdown-it";
 
-const parser = new MarkdownIt({ linkify: true });
+// Link reference definitions would render as nothing, so they stay text. URLs are kept exactly as they were written.
+const parser = new MarkdownIt({ linkify: true }).disable("reference");
+parser.normalizeLink = parser.normalizeLinkText = (url) => url;
+
+/** Matches whitespace, and the punctuation that Markdown uses as syntax. */
+const SYNTAX = /[\s*_~`#>+=|:.!<"'()[\]\\-]/g;
 
 /**
  * Matches what ends a URL: whitespace, CJK commas and full stops, `**` and `~~`. The last two are rare in URLs, except
@@ -15,7 +20,9 @@ const AMBIGUOUS_END = /[*_][^\p{L}\p{N}]*$/u;
 /** Matches a name such as `__init__`, whose underscores do not close emphasis. */
 const PYTHON_NAME = /__[a-z]\w*?__/g;
 /** Matches an underscore that is not an emphasis marker, as in `^_^`, `-_-`, `>_<` or `@_ann`. */
-const STRAY_UNDERSCORE = /(?<=[-^])_[-^]|_<\s|(?<=@)_/y;
+const STRAY_UNDERSCORE = /(?<=[-^])_(?=[-^])|_(?=<\s)|(?<=@)_/y;
+/** Matches `*` or `**` between two operands, as in `2*3*4`. Bold text in scripts without spaces does not match. */
+const OPERATOR = /(?<=[\p{L}\p{N})\]])\*(?=[\p{L}\p{N}(])|(?<=[\p{LC}\p{N})\]])\*\*(?=[\p{LC}\p{N}(])/uy;
 
 /**
  * Matches text that visibly ends a URL even if a word follows: a bracket, a quote, full-width punctuation or East Asian
@@ -39,13 +46,20 @@ parser.linkify.matchAtStart = (text) => {
 
 // A stray underscore must not open emphasis, because the trailing `_` of a later URL would be mistaken for the closing
 // marker.
-parser.inline.ruler.before("emphasis", "stray_underscore", (state, silent) => {
-  STRAY_UNDERSCORE.lastIndex = state.pos;
-  if (!STRAY_UNDERSCORE.test(state.src)) return false;
-  if (!silent) state.pending += "_";
-  state.pos++;
-  return true;
-});
+keepAsText("stray_underscore", STRAY_UNDERSCORE);
+keepAsText("operator", OPERATOR);
+
+/** Adds a parser rule that keeps whatever the sticky `pattern` matches from being read as an emphasis marker. */
+function keepAsText(name: string, pattern: RegExp) {
+  parser.inline.ruler.before("emphasis", name, (state, silent) => {
+    pattern.lastIndex = state.pos;
+    const match = pattern.exec(state.src)?.[0];
+    if (!match) return false;
+    if (!silent) state.pending += match;
+    state.pos += match.length;
+    return true;
+  });
+}
 
 /**
  * Parses Markdown into a flat list of opening, closing and leaf tokens. Tokens with `hidden` set must not be rendered.
@@ -61,7 +75,40 @@ export function parseMarkdown(text: string): Token[] {
     const showsUrl = /^https?:\/\//i.test(tokens.slice(opening, index).map(textOf).join(""));
     if (showsUrl && continuesWord(tokens, index + 1)) tokens[opening].hidden = token.hidden = true;
   }
-  return tokens;
+  return withDetails(tokens);
+}
+
+/** Adds `detail` tokens that show the info string of each code block, and the URL and title of each link and image. */
+function withDetails(tokens: Token[]): Token[] {
+  let opening: Token | undefined;
+  return tokens.flatMap((token, index) => {
+    if (token.type === "fence" && token.info) return [detail(token.info), token];
+    if (token.type === "image") return [token, detail(` (${targetOf(token)})`)];
+    if (token.type === "link_open") opening = token;
+    // The text of an automatic link is already its URL.
+    if (token.type !== "link_close" || !opening || opening.info === "auto") return token;
+    const target = targetOf(opening);
+    const repeatsText = tokens[index - 2] === opening && textOf(tokens[index - 1]) === target;
+    return [token, detail(` (${target})`, repeatsText)];
+  });
+}
+
+const targetOf = ({ attrs }: Token) =>
+  (attrs ?? []).flatMap(([name, value]) => (name === "alt" ? [] : value)).join(" ");
+
+function detail(content: string, hidden = false): Token {
+  return Object.assign(new MarkdownIt.Token("detail", "", 0), { content, hidden });
+}
+
+/**
+ * Returns whether the tokens contain all of `text` apart from its syntax. The parser drops table cells beyond the last
+ * column, for example, and text that is nested too deeply.
+ */
+export function isLossless(text: string, tokens: Token[]): boolean {
+  const wordsOf = (source: string) => parser.utils.unescapeAll(source).replace(SYNTAX, "");
+  // A list item's `info` is its number.
+  const shown = tokens.map((token) => (token.type === "list_item_open" ? token.info : textOf(token)));
+  return wordsOf(shown.join("")) === wordsOf(text);
 }
 
 // oxlint-disable-next-line conclave/no-raw-content -- This is the content of a token, and not of a post.
