@@ -332,7 +332,7 @@ test("erasing a user waits for that user's running answer, and deletes only that
   assert.equal((await storedFor("order", other)).length, 1);
 });
 
-test("twenty users are answered at once, and after a kill each gets exactly one reply, one at a time", async (t) => {
+test("twenty users are answered at once, also after a kill, and one at a time after a second kill", async (t) => {
   const users = await Promise.all(Array.from({ length: 20 }, (_, index) => deviceOf(`user${index}`)));
   t.after(() => Promise.all(users.map((user) => user.close())));
   const posts = await Promise.all(users.map((user) => say(user, `question of ${user.name}`)));
@@ -340,6 +340,9 @@ test("twenty users are answered at once, and after a kill each gets exactly one 
   for (const call of calls) call.write("Half an answer");
   for (const call of calls.slice(0, 5)) call.end();
   await Promise.all(users.slice(0, 5).map((user, index) => replyTo(user, posts[index])));
+
+  await objects.restart();
+  await Promise.all(users.slice(5).map((user) => model.next(user.name)));
 
   await using unlucky = await deviceOf("ned");
   const duringOutage = await say(unlucky, "in an outage");

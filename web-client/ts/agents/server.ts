@@ -50,10 +50,10 @@ interface Hosting {
    */
   readonly onError?: (error: unknown, ids: LogFields) => void;
   /**
-   * Returns whether an earlier handler call for the delivery `id` started but never completed, for example because of a
-   * crash.
+   * Returns whether the delivery `id` is suspected of crashing the handler, because its earlier calls never completed.
+   * Suspects are handled one at a time.
    */
-  readonly wasInterrupted?: (id: string) => boolean;
+  readonly isSuspect?: (id: string) => boolean;
   /** The budget that limits how many replies one party (a user or a standalone agent) can trigger. */
   readonly replies?: {
     /** Returns the reason why the party's messages must be held back, or `undefined` if they may be handled now. */
@@ -233,7 +233,7 @@ export class Server {
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);
       if (refusal !== undefined) return this.#hold(work, refusal);
-      return this.#options.wasInterrupted?.(id) ? "recover" : "handle";
+      return this.#options.isSuspect?.(id) ? "recover" : "handle";
     }
     this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
     return "finish";

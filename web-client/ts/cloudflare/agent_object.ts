@@ -87,8 +87,8 @@ export type AgentOptions = Omit<
    * something slow, such as a language model. As with `serve`, each conversation's messages are handled in order, and
    * no user or agent has more than one message in progress.
    *
-   * With a value above 1, other handlers can change the object's storage at every `await`. Messages that were
-   * interrupted by an object reset are retried one at a time.
+   * With a value above 1, other handlers can change the object's storage at every `await`. Messages that an object
+   * reset interrupts are retried concurrently the first time, and one at a time after that.
    */
   readonly concurrency?: number;
 } & (

@@ -278,7 +278,7 @@ export class AwakeAgent {
       concurrency,
       signal: this.#closing.signal,
       firstRetryMs: FIRST_RETRY_MS,
-      wasInterrupted: (id) => guard.wasInterrupted(id),
+      isSuspect: (id) => guard.isSuspect(id),
       replies: budget,
       onError: this.#app.onError,
       onEvent: ({ kind }) => {

@@ -5,8 +5,9 @@
  * A stored counter is incremented before the handler runs and deleted when it returns or throws, so it counts only
  * crashes and hangs. After a few of those, the message is retried with exponential backoff.
  *
- * A crash counts against every message that was being handled. The caller therefore retries interrupted messages one at
- * a time, so that only the poison message keeps accumulating crashes.
+ * A crash counts against every message that was being handled. One interruption is usually a deploy, so those messages
+ * are retried concurrently. From the second, the caller retries them one at a time, so that only the poison message
+ * keeps accumulating crashes.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { backoffMs, DAY_MS } from "../rules/util/time.js";
@@ -16,6 +17,8 @@ const PREFIX = "conclave.attempts.";
 
 /** The number of crashes allowed before backoff starts, since a deploy also resets the object. */
 const CRASHES_TOLERATED = 2;
+/** The number of crashes that makes a message a suspect. Above `CRASHES_TOLERATED`, innocent ones would back off. */
+const CRASHES_UNTIL_SUSPECT = 2;
 const WAIT_MS = { first: 600_000, longest: DAY_MS };
 
 interface Crashes {
@@ -31,9 +34,9 @@ export class CrashLoopGuard {
     this.#kv = kv;
   }
 
-  /** Returns whether the latest handler call for message `id` started but did not finish. */
-  wasInterrupted(id: string): boolean {
-    return this.#kv.get(PREFIX + id) !== undefined;
+  /** Returns whether message `id` has been interrupted often enough that it may be a poison message. */
+  isSuspect(id: string): boolean {
+    return (this.#kv.get<Crashes>(PREFIX + id)?.count ?? 0) >= CRASHES_UNTIL_SUSPECT;
   }
 
   /** Calls `handle` for message `id`, or throws if that message is still in backoff after repeated crashes. */

@@ -90,6 +90,18 @@ test("a message in which the object is reset again and again waits ever longer, 
   assert.equal(values.size, 0);
 });
 
+test("a message becomes a suspect at its second interruption, before it has to wait", async () => {
+  const values = new Map();
+  const guard = new CrashLoopGuard({ kv: Object.assign(values, { put: values.set }) });
+  const isSuspectAfterReset = () => {
+    void guard.run("message", () => new Promise(() => undefined));
+    return guard.isSuspect("message");
+  };
+  assert.deepEqual([isSuspectAfterReset(), isSuspectAfterReset()], [false, true]);
+  assert.equal(await guard.run("message", () => "reply"), "reply");
+  assert.equal(guard.isSuspect("message"), false);
+});
+
 test("a timer shortens the wait after a failure, unless it is overdue", (t) => {
   const after = object(t);
   const failBefore = (seconds) => (schedule) => (schedule.opening(), schedule.failed(Date.now() + seconds * 1_000));

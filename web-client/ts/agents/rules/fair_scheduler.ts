@@ -9,7 +9,7 @@
  *   takes a new one after being served.
  * - Messages in a conversation are processed in order, except that other members may overtake a sender whose message
  *   has failed or is held.
- * - Messages that were interrupted by a crash are handled one at a time, so that a second crash identifies the culprit.
+ * - Messages suspected of causing a crash are handled one at a time, so that the next crash identifies the culprit.
  * - Steps that may wait for the network do not occupy a handler slot. Each rank has separate slots for them.
  */
 import { backoffMs, DAY_MS } from "../../rules/util/time.js";
@@ -17,7 +17,7 @@ import { SortedSet } from "./sorted_set.js";
 
 /**
  * A step in processing a message. A message is checked, then handled, and then finished, which stores the reply and
- * acknowledges the message. `recover` replaces `handle` if an earlier handler call for the message never completed.
+ * acknowledges the message. `recover` replaces `handle` if the message is suspected of causing a crash.
  */
 export type MessageStep = "check" | "handle" | "recover" | "finish";
 
