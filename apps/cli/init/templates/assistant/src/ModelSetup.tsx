@@ -14,12 +14,13 @@ export function ModelSetup() {
     <details className="note setup" open>
       <summary>The assistant has no language model yet</summary>
       <p>
-        Add the settings for any OpenAI-compatible API to <code>.dev.vars</code> and restart the app. For Ollama, run{" "}
-        <code>ollama pull llama3.2</code> and add:
+        Add the settings for any OpenAI-compatible API to <code>.dev.vars</code> and restart the app. The model must
+        support tool calls. For Ollama, add:
       </p>
-      <pre>{"MODEL_URL=http://127.0.0.1:11434/v1\nMODEL_NAME=llama3.2"}</pre>
+      <pre>{"MODEL_URL=http://127.0.0.1:11434/v1\nMODEL_NAME=your-model"}</pre>
       <p>
-        <code>README.md</code> has the settings for llama.cpp and Workers AI, and for a deployed app.
+        <code>README.md</code> explains how to choose a model, and has the settings for llama.cpp, Workers AI and a
+        deployed app.
       </p>
     </details>
   );
