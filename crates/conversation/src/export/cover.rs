@@ -1,12 +1,13 @@
 //! Verifies the closing lines of an export that has a header: first the other members' signed statements of
-//! where the history ends (confirmations), then the exporter's own (the ending), then the timestamp.
+//! where the history ends (confirmations), then the exporter's own (the ending), then the timestamp. An
+//! excerpt has only the timestamp.
 
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;
 use conclave_crypto::{AgentId, RegistryKeys};
 use sha2::{Digest, Sha256};
 
-use super::{CoverLine, ExportLine, ExportProblem};
+use super::{CoverLine, ExportLine, ExportProblem, Extent};
 use crate::binding::{Head, HeadRole, HeadStatement};
 use crate::membership::Membership;
 use crate::values::RecordHash;
@@ -21,19 +22,33 @@ pub(super) struct Cover {
     file_hash: Sha256,
     signers: Vec<AgentId>,
     users: Vec<UserId>,
-    needs_ending: bool,
-    needs_timestamp: bool,
+    required: Required,
+}
+
+/// The next line that the header requires. Records and confirmations may come before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Required {
+    /// An excerpt's first record.
+    Record,
+    /// The exporter's signed ending.
+    Ending { is_timestamped: bool },
+    /// The Registry's timestamp.
+    Timestamp,
+    /// The file is complete, and no line may follow.
+    Nothing,
 }
 
 impl Cover {
-    pub(super) fn new(needs_timestamp: bool, users: Vec<UserId>) -> Self {
+    pub(super) fn new(extent: Extent, users: Vec<UserId>) -> Self {
         Self {
             heads: vec![Head::EMPTY.record_hash],
             file_hash: Sha256::new(),
             signers: Vec::new(),
             users,
-            needs_ending: true,
-            needs_timestamp,
+            required: match extent {
+                Extent::Whole { is_timestamped } => Required::Ending { is_timestamped },
+                Extent::Excerpt => Required::Record,
+            },
         }
     }
 
@@ -43,6 +58,9 @@ impl Cover {
         self.file_hash.update(b"\n");
         if let ExportLine::Record(record) = line {
             self.heads.push(*record.record().hash());
+            if self.required == Required::Record {
+                self.required = Required::Timestamp;
+            }
         }
     }
 
@@ -57,15 +75,16 @@ impl Cover {
         Ok(())
     }
 
-    /// Returns whether a signed head has been read, after which no more records may follow.
+    /// Returns whether a signed head or the timestamp has been read, after which no record or re-anchor may
+    /// follow.
     pub(super) fn is_signed(&self) -> bool {
-        !self.signers.is_empty()
+        !self.signers.is_empty() || self.required == Required::Nothing
     }
 
     /// Returns whether the export is still missing a closing line that its header promised: the exporter's
     /// signed ending or the timestamp.
     pub(super) fn is_cut(&self) -> bool {
-        self.needs_ending || self.needs_timestamp
+        self.required != Required::Nothing
     }
 
     pub(super) fn verify(
@@ -74,20 +93,24 @@ impl Cover {
         membership: &Membership,
         registry: &RegistryKeys,
     ) -> Result<(), ExportProblem> {
-        match line {
-            CoverLine::Head(role, statement)
-                if self.needs_ending && !self.signers.contains(&statement.member) =>
+        match (line, self.required) {
+            (CoverLine::Head(role, statement), Required::Ending { is_timestamped })
+                if !self.signers.contains(&statement.member) =>
             {
                 self.verify_head(*role, statement, membership)?;
                 self.signers.push(statement.member);
-                self.needs_ending = *role != HeadRole::Exporter;
+                self.required = match role {
+                    HeadRole::Confirmer => self.required,
+                    HeadRole::Exporter if is_timestamped => Required::Timestamp,
+                    HeadRole::Exporter => Required::Nothing,
+                };
             }
-            CoverLine::Timestamp(timestamp, rotations) if !self.needs_ending && self.needs_timestamp => {
+            (CoverLine::Timestamp(timestamp, rotations), Required::Timestamp) => {
                 verify_timestamp(timestamp, rotations, registry)?;
                 if self.file_hash.clone().finalize()[..] != timestamp.hash {
                     return Err(ExportProblem::ForeignTimestamp);
                 }
-                self.needs_timestamp = false;
+                self.required = Required::Nothing;
             }
             _ => return Err(ExportProblem::OutOfOrder),
         }

@@ -4,8 +4,6 @@
 //! They are canonical JSON, but are not values of the conversation protocol. See `docs/evidence.md` for
 //! examples.
 
-use std::cmp::Ordering;
-
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;
 use conclave_crypto::{PublicKey, Signature, base64url, canonical_json};
@@ -17,24 +15,38 @@ use crate::binding::{Head, HeadRole, HeadStatement, Pending};
 /// The prefix of every cover line (header, signed head or timestamp). No protocol value starts with it.
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 
-/// The format version of an export's header line. No other version is written or accepted.
-const HEADER_VERSION: u64 = 4;
+/// The format version of a whole export's header line.
+const WHOLE_HEADER_VERSION: u64 = 4;
+
+/// The format version of an excerpt's header line. Release 0.7.0 reports it as too new.
+const EXCERPT_HEADER_VERSION: u64 = 5;
 
 /// The format version of an export's timestamp line. No other version is written or accepted.
 const TIMESTAMP_VERSION: u64 = 4;
 
+/// How much of a history a file contains according to its header, which determines how the file must end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    /// The history from GENESIS, followed by the exporter's signed ending.
+    Whole {
+        /// Whether a Registry timestamp follows the ending.
+        is_timestamped: bool,
+    },
+    /// One or more consecutive records, followed by a Registry timestamp and no signed heads.
+    Excerpt,
+}
+
 /// A line that comes before or after the history in an export. It is well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CoverLine {
-    /// The first line of an export. It declares that the file ends with the exporter's signed statement of
-    /// where the history ends, so that truncation can be detected.
+    /// The first line of an export. It declares how the file ends, so that truncation can be detected.
     Header {
         /// The Registry's first key, according to the exporter.
         registry_key: PublicKey,
         /// The Registry key rotations that lead to the keys that signed the members' agent cards.
         rotations: Vec<u8>,
-        /// Whether the export ends with a Registry timestamp, after the exporter's signed ending.
-        is_timestamped: bool,
+        /// Whether the file is a whole history or an excerpt.
+        extent: Extent,
         /// The users whose devices are members. Listed here because an agent card contains only a hash of the
         /// user id.
         users: Vec<UserId>,
@@ -53,14 +65,20 @@ impl CoverLine {
             Self::Header {
                 registry_key,
                 rotations,
-                is_timestamped,
+                extent,
                 users,
-            } => format!(
-                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},{}"version":{HEADER_VERSION}}}"#,
-                base64url::encode(registry_key.as_bytes()),
-                base64url::encode(rotations),
-                users_member(users),
-            ),
+            } => {
+                let (is_timestamped, version) = match *extent {
+                    Extent::Whole { is_timestamped } => (is_timestamped, WHOLE_HEADER_VERSION),
+                    Extent::Excerpt => (true, EXCERPT_HEADER_VERSION),
+                };
+                format!(
+                    r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},{}"version":{version}}}"#,
+                    base64url::encode(registry_key.as_bytes()),
+                    base64url::encode(rotations),
+                    users_member(users),
+                )
+            }
             Self::Head(role, statement) => format!(
                 r#"{PREFIX}{}","member":"{}","recordHash":"{}","records":{},"signature":"{}","staged":{},"time":"{}","unfinished":{}}}"#,
                 match role {
@@ -135,7 +153,12 @@ impl CoverLine {
                 registry_key: PublicKey::from_bytes(base64url::decode_array(text("registryKey")?).ok()?)
                     .ok()?,
                 rotations: rotations()?,
-                is_timestamped: value["timestamped"].as_bool()?,
+                extent: match value["version"].as_u64()? {
+                    EXCERPT_HEADER_VERSION => Extent::Excerpt,
+                    _ => Extent::Whole {
+                        is_timestamped: value["timestamped"].as_bool()?,
+                    },
+                },
                 users: users()?,
             },
             "export_confirmation" => Self::Head(HeadRole::Confirmer, statement()?),
@@ -162,14 +185,14 @@ impl CoverLine {
 /// damaged.
 fn check_version(line: &Value) -> Result<(), ExportProblem> {
     let known = match line["kind"].as_str() {
-        Some("export_header") => HEADER_VERSION,
-        Some("export_timestamp") => TIMESTAMP_VERSION,
+        Some("export_header") => WHOLE_HEADER_VERSION..=EXCERPT_HEADER_VERSION,
+        Some("export_timestamp") => TIMESTAMP_VERSION..=TIMESTAMP_VERSION,
         _ => return Ok(()),
     };
-    match line["version"].as_u64().cmp(&Some(known)) {
-        Ordering::Less => Err(ExportProblem::OlderFormat),
-        Ordering::Equal => Ok(()),
-        Ordering::Greater => Err(ExportProblem::NewerFormat),
+    match line["version"].as_u64() {
+        Some(version) if known.contains(&version) => Ok(()),
+        Some(version) if version > *known.end() => Err(ExportProblem::NewerFormat),
+        _ => Err(ExportProblem::OlderFormat),
     }
 }
 

@@ -42,6 +42,9 @@ pub enum ExportProblem {
     /// The value is valid but does not follow the previous line.
     #[error("it does not follow from the previous line")]
     OutOfOrder,
+    /// The header declares an excerpt, but the verifier was asked for a whole history.
+    #[error("the file is an excerpt, but a whole history was expected")]
+    UnexpectedExcerpt,
     /// A header, confirmation, ending or timestamp line is malformed or not canonically encoded.
     #[error("not a well-formed header, confirmation, ending or timestamp")]
     MalformedCover,
@@ -99,7 +102,7 @@ impl ExportProblem {
             Self::RecordsRemoved { .. } => "posts-removed",
             Self::ForeignEnding => "foreign-ending",
             Self::ForeignTimestamp => "foreign-timestamp",
-            Self::OutOfOrder => "out-of-order",
+            Self::OutOfOrder | Self::UnexpectedExcerpt => "out-of-order",
             Self::Membership(_) | Self::Untrue(_) | Self::Rotation(_) | Self::ForeignUser | Self::Refused => {
                 "altered"
             }

@@ -7,7 +7,8 @@
 //! authenticate the records, and the hashes prove their order.
 //!
 //! [`CoverLine`]s before and after the history state where it ends, who attests to that, and when it existed
-//! (decision 0039). A file without them is still valid, but proves none of this.
+//! (decision 0039). A file without them is still valid, but proves none of this. An *excerpt* contains only some
+//! consecutive records, so its cover lines state only when it existed.
 //!
 //! [`ExportVerifier`] reads one line at a time. It keeps one membership, one position, a bounded signature
 //! cache, and the id and hash of each verified post.
@@ -20,7 +21,7 @@ use conclave_crypto::{RegistryKeys, WireVersions};
 
 use cover::Cover;
 pub use cover::verify_timestamp;
-pub use cover_line::CoverLine;
+pub use cover_line::{CoverLine, Extent};
 pub use error::{ExportError, ExportProblem};
 
 use crate::certificates::EvidenceMemory;
@@ -151,7 +152,7 @@ impl ExportVerifier {
                 CoverLine::Header {
                     registry_key,
                     rotations,
-                    is_timestamped,
+                    extent,
                     users,
                     ..
                 },
@@ -162,9 +163,13 @@ impl ExportVerifier {
                     return Err(ExportProblem::OtherRegistry);
                 }
                 self.registry.learn(rotations)?;
-                // The ending line counts records from GENESIS, so a file with a header cannot be an excerpt.
-                self.begin = ExportBegin::Genesis;
-                self.cover = Some(Cover::new(*is_timestamped, users.clone()));
+                match (extent, self.begin) {
+                    // The ending counts records from GENESIS, so the file must start there.
+                    (Extent::Whole { .. }, _) => self.begin = ExportBegin::Genesis,
+                    (Extent::Excerpt, ExportBegin::Anywhere) => {}
+                    (Extent::Excerpt, ExportBegin::Genesis) => return Err(ExportProblem::UnexpectedExcerpt),
+                }
+                self.cover = Some(Cover::new(*extent, users.clone()));
                 Ok(())
             }
             (_, State::Within(membership, _), Some(cover)) => cover.verify(line, membership, &self.registry),
@@ -219,8 +224,8 @@ impl ExportVerifier {
             Some(position) => *position == before,
             None => self.begin == ExportBegin::Anywhere || before.record_hash.is_none(),
         };
-        // Check the order only after decoding the line, so that junk appended after the exporter's signed
-        // ending is reported as malformed rather than as a post that is out of order.
+        // Check the order only after decoding the line, so that junk appended after the ending or the
+        // timestamp is reported as malformed rather than as a post that is out of order.
         if !follows || self.cover.as_ref().is_some_and(Cover::is_signed) {
             return Err(ExportProblem::OutOfOrder);
         }

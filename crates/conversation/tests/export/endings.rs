@@ -1,7 +1,7 @@
 //! Tests the export lines that attest where a history ends and when it existed.
 
 use conclave_conversation::binding::{Head, HeadRole, HeadStatement, Pending};
-use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem};
+use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem, Extent};
 use conclave_conversation::test_support::{Conversation, registry, registry_key};
 use conclave_crypto::registry_keys::sign_rotation;
 use conclave_crypto::timestamp::Timestamp;
@@ -18,7 +18,7 @@ const CONFIRMATION: usize = 6;
 const ENDING: usize = 7;
 const TIMESTAMP: usize = 8;
 
-fn head(records: u64) -> Head {
+pub(super) fn head(records: u64) -> Head {
     let line: Value = serde_json::from_slice(&LINES[[1, 2, 4][records as usize - 1]]).unwrap();
     let hash = line["actionCertifiedRecord"]["recordHash"].as_str().unwrap();
     Head {
@@ -27,7 +27,7 @@ fn head(records: u64) -> Head {
     }
 }
 
-fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u8> {
+pub(super) fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u8> {
     let membership = Conversation::new(members).membership;
     let pair = Conversation::new(2);
     let signed = HeadStatement::sign(
@@ -44,7 +44,7 @@ fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u
     CoverLine::Head(role, signed.unwrap()).encode().into_bytes()
 }
 
-fn timestamp(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8]) -> Vec<u8> {
+pub(super) fn timestamp(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8]) -> Vec<u8> {
     timestamp_with(lines, key, rotations, "{}")
 }
 
@@ -58,11 +58,11 @@ fn timestamp_with(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8], states: &
 
 /// Builds the lines of a signed, timestamped export with three records, in which the other member has
 /// confirmed only the first two.
-fn signed_lines() -> Vec<Vec<u8>> {
+pub(super) fn signed_lines() -> Vec<Vec<u8>> {
     let header = CoverLine::Header {
         registry_key: registry(),
         rotations: Vec::new(),
-        is_timestamped: true,
+        extent: Extent::Whole { is_timestamped: true },
         users: Vec::new(),
     };
     let mut lines = vec![header.encode().into_bytes()];
@@ -79,7 +79,7 @@ fn problem_after(change: impl FnOnce(&mut Vec<Vec<u8>>)) -> ExportProblem {
     refused(&file(&lines)).1
 }
 
-fn replace(line: &mut Vec<u8>, from: &str, to: &str) {
+pub(super) fn replace(line: &mut Vec<u8>, from: &str, to: &str) {
     *line = String::from_utf8_lossy(line).replace(from, to).into_bytes();
 }
 
@@ -197,7 +197,7 @@ fn a_changed_time_role_or_form_is_refused() {
         (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedCover),
         (TIMESTAMP, "2026-", "2025-", ExportProblem::ForeignTimestamp),
         (0, ":4}", ":3}", ExportProblem::OlderFormat),
-        (0, ":4}", ":5}", ExportProblem::NewerFormat),
+        (0, ":4}", ":6}", ExportProblem::NewerFormat),
     ] {
         assert_eq!(
             problem_after(|lines| replace(&mut lines[line], from, to)),

@@ -1,6 +1,7 @@
 //! Tests the verification of exported histories with only the Registry's key.
 
 mod endings;
+mod excerpts;
 mod users;
 
 use std::sync::LazyLock;

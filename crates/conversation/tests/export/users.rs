@@ -1,6 +1,6 @@
 //! Tests the user ids in an export's header.
 
-use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem, ExportVerifier};
+use conclave_conversation::export::{CoverLine, ExportBegin, ExportProblem, ExportVerifier, Extent};
 use conclave_conversation::test_support::{Agent, Conversation, history, registry};
 use conclave_conversation::values::ClosedValue;
 use conclave_crypto::user::{UserId, device_name};
@@ -16,7 +16,9 @@ fn header(users: &[&str]) -> String {
     let header = CoverLine::Header {
         registry_key: registry(),
         rotations: Vec::new(),
-        is_timestamped: false,
+        extent: Extent::Whole {
+            is_timestamped: false,
+        },
         users: users.iter().copied().map(id).collect(),
     };
     header.encode()

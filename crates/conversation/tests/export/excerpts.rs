@@ -1,0 +1,137 @@
+//! Tests excerpts: consecutive records between a header and a timestamp.
+
+use conclave_conversation::binding::HeadRole;
+use conclave_conversation::export::{CoverLine, ExportBegin, ExportError, ExportProblem, Extent};
+use conclave_conversation::test_support::{registry, registry_key};
+use proptest::prelude::*;
+
+use super::endings::{head, replace, signed_lines, statement, timestamp};
+use super::{LINES, file, refused, verify_under};
+
+// Indexes into `LINES`.
+const GENESIS: usize = 1;
+const SECOND: usize = 2;
+const REANCHOR: usize = 3;
+const THIRD: usize = 4;
+
+/// Builds the header, the membership and the items at these indexes of `LINES`.
+fn without_timestamp(items: &[usize]) -> Vec<Vec<u8>> {
+    let header = CoverLine::Header {
+        registry_key: registry(),
+        rotations: Vec::new(),
+        extent: Extent::Excerpt,
+        users: Vec::new(),
+    };
+    let mut lines = vec![header.encode().into_bytes(), LINES[0].clone()];
+    lines.extend(items.iter().map(|index| LINES[*index].clone()));
+    lines
+}
+
+fn timestamped(mut lines: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+    lines.push(timestamp(&lines, &registry_key(), &[]));
+    lines
+}
+
+fn excerpt(items: &[usize]) -> Vec<Vec<u8>> {
+    timestamped(without_timestamp(items))
+}
+
+fn verify(file: &[u8]) -> Result<(usize, usize), ExportError> {
+    verify_under(registry(), ExportBegin::Anywhere, file)
+}
+
+fn problem(lines: &[Vec<u8>]) -> ExportProblem {
+    verify(&file(lines)).unwrap_err().problem
+}
+
+#[test]
+fn an_excerpt_can_start_and_end_at_any_record() {
+    assert_eq!(verify(&file(&excerpt(&[GENESIS]))), Ok((1, 0)));
+    assert_eq!(verify(&file(&excerpt(&[THIRD]))), Ok((1, 0)));
+    assert_eq!(verify(&file(&excerpt(&[SECOND, REANCHOR, THIRD]))), Ok((2, 1)));
+}
+
+#[test]
+fn an_excerpt_is_rejected_where_a_whole_history_is_expected() {
+    for items in [&[GENESIS, SECOND, REANCHOR, THIRD][..], &[SECOND]] {
+        assert_eq!(
+            refused(&file(&excerpt(items))),
+            (1, ExportProblem::UnexpectedExcerpt)
+        );
+    }
+}
+
+#[test]
+fn an_excerpt_needs_at_least_one_record_and_has_no_gaps() {
+    for items in [&[][..], &[REANCHOR], &[GENESIS, THIRD], &[SECOND, THIRD]] {
+        assert_eq!(problem(&excerpt(items)), ExportProblem::OutOfOrder, "{items:?}");
+    }
+}
+
+#[test]
+fn an_excerpt_needs_its_timestamp() {
+    let mut lines = without_timestamp(&[SECOND]);
+    assert_eq!(problem(&lines), ExportProblem::Cut);
+    replace(&mut lines[0], r#""timestamped":true"#, r#""timestamped":false"#);
+    assert_eq!(problem(&lines), ExportProblem::MalformedCover);
+}
+
+#[test]
+fn no_line_can_follow_the_timestamp_of_an_excerpt() {
+    for (last, next) in [(GENESIS, SECOND), (SECOND, REANCHOR)] {
+        let lines = excerpt(&[last]);
+        let appended = [lines.clone(), vec![LINES[next].clone()]].concat();
+        assert_eq!(problem(&appended), ExportProblem::OutOfOrder);
+        assert_eq!(problem(&timestamped(lines)), ExportProblem::OutOfOrder);
+    }
+}
+
+#[test]
+fn an_excerpt_cannot_contain_a_confirmation_or_an_ending() {
+    for role in [HeadRole::Confirmer, HeadRole::Exporter] {
+        let mut lines = without_timestamp(&[GENESIS]);
+        lines.push(statement(2, 0, role, head(1)));
+        assert_eq!(problem(&timestamped(lines)), ExportProblem::OutOfOrder);
+    }
+}
+
+#[test]
+fn changing_the_version_does_not_turn_one_kind_of_file_into_the_other() {
+    let mut whole = signed_lines();
+    replace(&mut whole[0], ":4}", ":5}");
+    assert_eq!(problem(&whole), ExportProblem::OutOfOrder);
+    let mut part = excerpt(&[GENESIS]);
+    replace(&mut part[0], ":5}", ":4}");
+    assert_eq!(problem(&part), ExportProblem::OutOfOrder);
+}
+
+proptest! {
+    #[test]
+    fn no_byte_of_an_excerpt_can_change(place in any::<prop::sample::Index>(), flipped in 1..=u8::MAX) {
+        let mut bytes = file(&excerpt(&[SECOND]));
+        let place = place.index(bytes.len());
+        bytes[place] ^= flipped;
+        prop_assert!(verify(&bytes).is_err());
+    }
+
+    #[test]
+    fn no_bytes_can_be_appended_to_an_excerpt(
+        appended in prop::collection::vec(any::<u8>(), 0..64),
+        last in prop_oneof![Just(b'\n'), any::<u8>()],
+    ) {
+        let bytes = [file(&excerpt(&[SECOND])), appended, vec![last]].concat();
+        prop_assert!(verify(&bytes).is_err());
+    }
+}
+
+/// The timestamp's hash covers every earlier line, so its own line is the one that is checked byte by byte.
+#[test]
+fn no_byte_of_the_timestamp_line_can_change() {
+    let lines = excerpt(&[SECOND]);
+    let original = file(&lines);
+    for place in file(&lines[..3]).len()..original.len() {
+        let mut bytes = original.clone();
+        bytes[place] ^= 1;
+        assert!(verify(&bytes).is_err(), "byte {place}");
+    }
+}
