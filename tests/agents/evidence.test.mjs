@@ -136,6 +136,34 @@ test("an absent member is not waited for unless it is asked, and that wait can b
   });
 });
 
+test("an excerpt contains only the requested posts, and verifies only with the `excerpt` option", async () => {
+  for (const text of ["a secret", "an offer", "a yes", "another secret"]) await alice.send(bob.address, text);
+  const { entries } = await alice.history(bob.address, { last: 4 });
+  const { file, states } = await alice.excerpt(bob.address, { from: entries[1].position, to: entries[2].position });
+  assert.doesNotMatch(await file.text(), /secret/);
+  const result = await verify(file, key, { excerpt: true });
+  assert.deepEqual(
+    result.posts.map(({ hash }) => hash),
+    [entries[1].hash, entries[2].hash],
+  );
+  assert.deepEqual(states, result.states);
+  assert.deepEqual(
+    states.map(({ state }) => state),
+    ["active", "active"],
+  );
+  assert.equal((await checkExport(file, { key: await fingerprintOf(key) })).verdict, "open-ended");
+  assert.partialDeepStrictEqual(await verify(file, key), { verified: false, line: 1, problem: "out-of-order" });
+});
+
+test("an excerpt fails for an invalid range, and without the Registry's timestamp", async (t) => {
+  for (const range of [undefined, { from: 0 }, { from: 1, to: 0 }, { from: -1, to: 0 }, { from: 0, to: 0.5 }])
+    await assert.rejects(alice.excerpt(GROUP, range), { code: "invalid-options" });
+  await assert.rejects(alice.excerpt(GROUP, { from: 0, to: 1e9 }), { code: "not-found" });
+  intercept = async () => new Response(null, { status: 503 });
+  t.after(() => (intercept = undefined));
+  await assert.rejects(alice.excerpt(GROUP, { from: 0, to: 0 }), { code: "unavailable", retryable: true });
+});
+
 test("without the deployment, an export has the exporter's word and says what it lacks", async () => {
   await machine.deployment.stop();
   const file = await alice.export(GROUP, { confirm: ["agent:bob"], within: 50 });

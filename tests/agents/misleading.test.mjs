@@ -81,9 +81,9 @@ test("an honest conversation with replies is green, and a post has one hash ever
   assert.deepEqual([report.verdict, report.remarks, (await command(file)).exit], ["verified", [], 0]);
   assert.equal(report.messages[3].repliesTo.text, "Today?");
 
-  const proof = await command((await ann.proof(ben.address, entries[2].postId)).file);
-  assert.equal(proof.exit, 5, proof.text);
-  assert.match(proof.text, /^This message is signed by .*it is an excerpt/s);
+  const excerpt = await command(await (await ann.excerpt(ben.address, { from: 2, to: 3 })).file.text());
+  assert.equal(excerpt.exit, 6, excerpt.text);
+  assert.match(excerpt.text, /^These 2 messages, in this order, are signed by .*it is an excerpt/s);
 });
 
 test("a reply stays with the post that it answers when another is slipped in", async (t) => {

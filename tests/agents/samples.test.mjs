@@ -207,12 +207,6 @@ const SCRIPTS = {
       const { token } = await operate(stage.url, "token", "invited");
       await stage.run(code.replace("alice", "invited"), { admissionToken: token });
     },
-    trustedKey: async (code, { alice }) => {
-      const { rotations, ...trustedKey } = await alice.registryKey();
-      const scope = { ...(await stage.load("@conclave/client/verify")), trustedKey, rotations };
-      const valueOf = await stage.run(`const result = ${code}`, { ...scope, file: await alice.export("agent:bob") });
-      assert.equal(valueOf("result").verified, true);
-    },
   },
   "docs/operations.md": {
     routeCommands: async (code) => {

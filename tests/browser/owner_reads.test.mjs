@@ -184,7 +184,7 @@ describe("owner reads", () => {
     assert.deepEqual(codes, ["read", "read", "invalid-options", "read", "read"]);
   });
 
-  test("a proof holds the exact bytes that were signed, each signature, and a file that verifies elsewhere", async () => {
+  test("a proof holds the exact bytes that were signed, and each signature, and its excerpt verifies elsewhere", async () => {
     const [proof, key, code] = await pages[1].evaluate(async () => {
       const { endpoint } = window;
       const { entries } = await endpoint.history("agent:reader", { after: 2, limit: 1 });
@@ -200,12 +200,14 @@ describe("owner reads", () => {
         .catch(() => undefined);
       const signed = new TextEncoder().encode(`${message.signatures[0].protected}.${message.payload}`);
       const holds = imported === undefined ? true : await crypto.subtle.verify("Ed25519", imported, signature, signed);
+      const { file } = await endpoint.excerpt("agent:reader", { from: proof.position, to: proof.position });
       const missing = endpoint.proof("agent:reader", postId, { author: "agent:writer" });
       return [
         {
           ...proof,
           entry: entries[0],
           holds,
+          excerpt: await file.text(),
           signatures: [...proof.signatures.values()].map((each) => ({ ...each, signature: each.signature.length })),
           votes: [...proof.votes.values()].map((each) => ({ ...each, signature: each.signature.length })),
         },
@@ -227,10 +229,10 @@ describe("owner reads", () => {
         for (const [name, value] of Object.entries(subject)) assert.equal(statement[name], value);
       }
     }
-    const result = await verify(proof.file, key, { excerpt: true });
+    const result = await verify(proof.excerpt, key, { excerpt: true });
     assert.equal(result.verified, true);
     assert.deepEqual(result.posts, [{ ...proof.entry, position: 0 }]);
-    assert.equal((await verify(proof.file, key)).verified, false);
+    assert.equal((await verify(proof.excerpt, key)).verified, false);
   });
 
   test("an export is downloaded, verifies in the page and in Node, and shows what each member holds", async () => {
@@ -317,10 +319,10 @@ describe("owner reads", () => {
     const first = await other.evaluate(async () => {
       window.page = await window.endpoint.history("agent:reader", { limit: 2 });
       const { postId } = window.page.entries[0];
-      const { recordHash, file } = await window.endpoint.proof("agent:reader", postId);
-      return [window.page.entries.length, recordHash === window.page.entries[0].recordHash, file.split("\n").length];
+      const { recordHash } = await window.endpoint.proof("agent:reader", postId);
+      return [window.page.entries.length, recordHash === window.page.entries[0].recordHash];
     });
-    assert.deepEqual(first, [2, true, 3]);
+    assert.deepEqual(first, [2, true]);
     await owner.evaluate(() => window.endpoint.send("agent:reader", "last of the owner"));
     await owner.close();
     const rest = await other.evaluate(async () => {

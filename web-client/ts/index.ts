@@ -11,6 +11,7 @@ export type { DeploymentOptions } from "./endpoint/opening/open_options.js";
 export { type ArriveOptions, Endpoint, type EndpointOptions, type OpenOptions } from "./endpoint/endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./endpoint/files/files.js";
 export type { ExportedHistory, ExportOptions } from "./endpoint/history/ending.js";
+export type { Excerpt, ExcerptOptions } from "./endpoint/history/excerpt.js";
 export {
   type History,
   type HistoryOptions,

@@ -22,8 +22,8 @@ export function Proof({ entry, ...rest }: ProofProps): ReactNode {
 }
 
 function CertifiedProof({ endpoint, address, entry }: ProofProps & { readonly entry: HistoryEntry }): ReactNode {
-  async function check({ postId, author }: HistoryEntry): Promise<ExportVerification> {
-    const { file } = await endpoint.proof(address, postId, { author });
+  async function check({ position }: HistoryEntry): Promise<ExportVerification> {
+    const { file } = await endpoint.excerpt(address, { from: position, to: position });
     return verify(file, await endpoint.registryKey(), { excerpt: true });
   }
   // Drawing it again for a late signature would lose the focus and the verdict.

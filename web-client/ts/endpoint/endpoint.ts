@@ -44,6 +44,7 @@ import { ConversationCache } from "./conversation_cache.js";
 import { Events } from "./events.js";
 import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
+import { type Excerpt, type ExcerptOptions, exportExcerpt } from "./history/excerpt.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
 import { EarlyClient, type EarlyStore } from "./opening/early_client.js";
@@ -465,14 +466,33 @@ export class Endpoint {
   }
 
   /**
-   * Returns the proof of a certified post: its record core, the members' complete signatures and durability votes, and
-   * a file that anybody with the Registry's key can verify.
+   * Returns the proof of a certified post: its record core, and the members' complete signatures and durability votes.
+   * To show posts to a third party, use {@link Endpoint.excerpt}.
    *
    * @throws {@link ConclaveError}
    */
   async proof(address: Address, postId: string, options: ProofOptions = {}): Promise<PostProof> {
     checkOptions.proof(options);
     return readProof(this.#client, address, postId, options);
+  }
+
+  /**
+   * Exports consecutive certified posts as a file that `checkExport` and the verify page can check, without disclosing
+   * the rest of the conversation. The file names the members' users, and the Registry timestamps its hash.
+   *
+   * Create it promptly, because an excerpt that is timestamped after a member was retired carries a warning.
+   *
+   * @example
+   * ```ts
+   * const { file } = await endpoint.excerpt("agent:bob", { from: proposal.position, to: answer.position });
+   * ```
+   *
+   * @throws {@link ConclaveError} `invalid-options` for an invalid range, `not-found` if the history has no post at
+   *   `to`, `unavailable` if the Registry does not provide the timestamp or a user's id, or the signal's reason.
+   */
+  async excerpt(address: Address, options: ExcerptOptions): Promise<Excerpt> {
+    checkOptions.excerpt(options);
+    return exportExcerpt(this.#client, this, address, options);
   }
 
   /**

@@ -9,6 +9,7 @@ import type { AttachOptions, DownloadOptions } from "./files/files.js";
 import type { SendOptions } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
 import type { ExportOptions } from "./history/ending.js";
+import type { ExcerptOptions } from "./history/excerpt.js";
 import type { HistoryOptions } from "./history/history.js";
 import type { InboxOptions } from "./posts/inbox.js";
 import type { ProofOptions } from "./history/proof.js";
@@ -28,5 +29,6 @@ export const checkOptions = {
   history: optionCheck<HistoryOptions>({ after: true, continuation: true, last: true, limit: true, signal: true }),
   enablePush: optionCheck<PushOptions>({ invitations: true }),
   proof: optionCheck<ProofOptions>({ author: true, signal: true }),
+  excerpt: optionCheck<ExcerptOptions>({ from: true, to: true, signal: true }),
   export: optionCheck<ExportOptions>({ confirm: true, timestamp: true, ending: true, within: true, signal: true }),
 };

@@ -1,7 +1,7 @@
 /**
  * Requests the Registry's timestamp for an export. An exporter could put any date in its file, so the Registry signs
- * the file's hash together with the Registry's own time and the state of each signer. `endpoint/history/ending.ts` adds
- * the result to the file.
+ * the file's hash together with the Registry's own time and the state of each signer. `endpoint/history/cover_lines.ts`
+ * computes that hash.
  */
 import { callOnce, rpcOf } from "../backend/calls.js";
 import type { Connection } from "../backend/transport/connection.js";

@@ -8,7 +8,6 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { userText } from "../../rules/users/user_text.js";
 import { abortable } from "../../rules/util/abort.js";
-import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import {
   addressOf,
@@ -19,6 +18,7 @@ import {
 } from "../../rules/evidence/certified.js";
 import { sleepOrThrow } from "../../time/timer.js";
 import type { SignedHeads } from "../../wasm/results.js";
+import { headerLine, timestampLine } from "./cover_lines.js";
 import { exportHistory, readLines } from "./history.js";
 import { type Exporter, usersOf } from "./member_users.js";
 
@@ -66,7 +66,6 @@ export interface ExportedHistory extends Blob {
 }
 
 const WITHIN_MS_MAX = 3_600_000;
-const TIMESTAMP_WAIT_MS = 10_000;
 /**
  * The bounds on the pause between polls for confirmations. The pause grows with the time spent waiting, as does the
  * pause between requests.
@@ -124,17 +123,16 @@ export async function exportConversation(
   missing.push(...unnamed);
 
   const history = await exportHistory(client, address, signal, heads);
-  const { x: registryKey, rotations = "" } = await client.call("registryKey", [], signal);
+  const key = await client.call("registryKey", [], signal);
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
-    const format = { ...(users.size > 0 && { users: [...new Set(users.values())] }), version: 4 };
-    const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, ...format });
+    const header = headerLine("whole", key, users.values(), timestamped);
     return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
       type: history.type,
     });
   };
   try {
     if (timestamp) {
-      const line = await abortable(timestampOf(client, fileOf(true), [...members.keys()]), signal);
+      const line = await abortable(timestampLine(client, fileOf(true), members), signal);
       return Object.assign(fileOf(true, line), {
         confirmedBy,
         timestamp: (JSON.parse(line) as TimestampLine).time,
@@ -146,15 +144,6 @@ export async function exportConversation(
     missing.push(`The Registry did not provide a timestamp (${describeError(error)}).`);
   }
   return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
-}
-
-/**
- * Requests the timestamp line, in which the Registry signs the file's hash, the time and the status of each agent in
- * `agentIds`.
- */
-async function timestampOf(client: EndpointClient, file: Blob, agentIds: string[]): Promise<string> {
-  const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
-  return client.call("timestamp", [toBase64url(hash), agentIds], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
 }
 
 function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {

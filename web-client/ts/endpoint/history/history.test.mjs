@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { describe, test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { exportHistory, History, Snapshots } from "./history.ts";
+import { exportHistory, exportRange, History, Snapshots } from "./history.ts";
 import { ConclaveError } from "../../rules/errors.ts";
 
 const EXPORT = new URL("../../../../crates/conversation/tests/export/history.jsonl", import.meta.url);
@@ -77,5 +77,40 @@ describe("pages of a history", () => {
         );
       }
     }
+  });
+});
+
+describe("exporting a range", () => {
+  /** Returns a fake client that answers each query from the test history, with at most `pageSize` items. */
+  const storeOf = (pageSize) => ({
+    call: async (_method, [_address, query]) => {
+      const { start, limit } = JSON.parse(query);
+      const isStart = (cursor) => (start.cursor ? `${cursor}` === `${start.cursor}` : cursor[0] === start.position);
+      const first = [...items.keys()].find((at) => isStart(place(at))) ?? items.length;
+      const page = items.slice(first, first + Math.min(limit, pageSize));
+      const head = { end, head: null, from: place(first), next: place(first + page.length) };
+      return [JSON.stringify(head), descriptor, ...page].join("\n");
+    },
+  });
+
+  test("includes the re-anchors between its records, but none before or after them", async () => {
+    const [first, second, reanchor, third] = items;
+    const ranges = [
+      [0, 0, [first]],
+      [0, 1, [first, second]],
+      [1, 2, [second, reanchor, third]],
+      [2, 2, [third]],
+    ];
+    for (const pageSize of [1, 2, 25]) {
+      for (const [from, to, expected] of ranges) {
+        const { history } = await exportRange(storeOf(pageSize), "agent:bob", from, to);
+        assert.equal(await history.text(), [descriptor, ...expected, ""].join("\n"), `${from} to ${to}`);
+      }
+    }
+  });
+
+  test("fails if the range ends after the last post", async () => {
+    for (const from of [0, 3])
+      await assert.rejects(exportRange(storeOf(25), "agent:bob", from, 3), { code: "not-found" });
   });
 });

@@ -1,7 +1,7 @@
 /**
  * Reads a history from the agent's store in pages. A history can be too long to read in one go and can grow while an
  * app reads it, so all pages come from one *snapshot*: the history as it was at the first read. Start at `History`.
- * `exportHistory` writes the pages to a file.
+ * `exportHistory` and `exportRange` write the pages to a file.
  */
 import { withLazyContent } from "../../rules/content/lazy.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
@@ -173,7 +173,8 @@ export class Snapshots {
   }
 }
 
-function isCount(value: unknown): value is number {
+/** @internal */
+export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
@@ -328,6 +329,13 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
  */
 const EXPORT_PAGE = 25;
 
+const EXPORT_TYPE = "application/jsonl";
+
+const isRecord = (line: string): boolean =>
+  (JSON.parse(line) as CertifiedRecord | CompletedReanchor).kind === "certified_record";
+
+const blobOf = (lines: readonly string[]): Blob => new Blob(lines.map((line) => `${line}\n`));
+
 /**
  * Exports a bare history, without the signed ending that `ending.ts` adds. Covers the history up to `upTo`, or all of
  * it by default. The file is assembled from blobs, which the browser can keep on disk instead of in memory.
@@ -346,9 +354,38 @@ export async function exportHistory(
     const page = await readLines(client, address, query, EXPORT_PAGE, signal);
     const { end, head, next, descriptor, items } = page;
     const lines = parts.length === 0 ? [descriptor, ...items] : items;
-    parts.push(new Blob(lines.map((line) => `${line}\n`)));
+    parts.push(blobOf(lines));
     const snapshot = { address, end, head };
-    if (isEnd(snapshot, next)) return new Blob(parts, { type: "application/jsonl" });
+    if (isEnd(snapshot, next)) return new Blob(parts, { type: EXPORT_TYPE });
     query = nextPageQuery(snapshot, page);
+  }
+}
+
+/**
+ * Exports the descriptor, the records at the positions `from` to `to` inclusive, and the re-anchors between them.
+ *
+ * @throws {@link ConclaveError} `not-found` if the history has no post at `to`.
+ * @internal
+ */
+export async function exportRange(
+  client: Caller,
+  address: Address,
+  from: number,
+  to: number,
+  signal: AbortSignal | undefined,
+): Promise<{ descriptor: string; history: Blob }> {
+  const parts: Blob[] = [];
+  let query: PageQuery = { start: { position: from } };
+  for (let position = from; ; ) {
+    // Any item may be a record, so never request more items than there are records left.
+    const page = await readLines(client, address, query, Math.min(to + 1 - position, EXPORT_PAGE), signal);
+    const { end, head, next, descriptor, items } = page;
+    if (to >= end[0]) throw new ConclaveError("not-found", `the history has no certified post at position ${to}`);
+    // Skip any re-anchors that precede the first record.
+    const first = position === from ? items.findIndex(isRecord) : 0;
+    if (first >= 0) parts.push(blobOf(items.slice(first)));
+    [position] = next;
+    if (position > to) return { descriptor, history: new Blob([`${descriptor}\n`, ...parts], { type: EXPORT_TYPE }) };
+    query = nextPageQuery({ address, end, head }, page);
   }
 }

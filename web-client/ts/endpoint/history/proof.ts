@@ -1,6 +1,6 @@
 /**
- * Builds the proof of a single post: what was signed, by whom, and a file with everything needed to verify it. This
- * lets an app show a third party that one post is genuine without disclosing the rest of the history.
+ * Builds the proof of a single post: what was signed, and by whom. It is meant for programs. `excerpt.ts` creates a
+ * file that a third party can check.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
@@ -66,11 +66,6 @@ export interface PostProof extends HistoryEntry {
   readonly votes: ReadonlyMap<AgentAddress, SignedStatement<DurabilityVoteStatement>>;
   /** The conversation's members and their agent cards, as canonical JSON. */
   readonly membership: string;
-  /**
-   * An excerpt containing only the membership and this post, which can be checked with
-   * `verify(file, registryKey, { excerpt: true })`.
-   */
-  readonly file: string;
 }
 
 /** Options for `Endpoint.proof`. */
@@ -104,7 +99,6 @@ export async function readProof(
     signatures: statementsOf<ActionSignatureStatement>(actionCertificate.signatures, members),
     votes: statementsOf<DurabilityVoteStatement>(record.durabilityCertificate.votes, members),
     membership: descriptor,
-    file: `${descriptor}\n${line}\n`,
   };
 }
 
