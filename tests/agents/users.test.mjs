@@ -467,7 +467,7 @@ test("an export names the user, and its report gives the device's date of regist
   assert.equal(findings.find(({ topic }) => topic === "devices").support, "none");
 });
 
-test("two logins get a green export, whose first lines say that the same people may have other devices", async () => {
+test("two logins get a green export, whose summary says that the same people may have other devices", async () => {
   await using ann = await device("ann@example.org", "seller");
   await using laptop = await device("ben@example.org", "laptop");
   await using phone = await device("ben@example.org", "phone");
@@ -480,7 +480,7 @@ test("two logins get a green export, whose first lines say that the same people 
   const file = await laptop.export(ann.address, { confirm: true, within: SOON_MS });
   const report = await checkExport(file, { key: await ann.registryKey() });
   assert.equal(report.verdict, "verified", report.headline);
-  const scope = /It covers only these two devices, and the same people may have others\. Anything said on another/;
+  const scope = /The file covers only these two devices, and the same people may have others\. Anything said on another/;
   assert.match(reportText(report).split("\n\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
   // This test has signed in as both, and nothing in the file can show that.

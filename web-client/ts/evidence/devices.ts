@@ -19,16 +19,16 @@ function deviceText(member: Member): string {
 }
 
 /**
- * Returns the opening sentences of the report's summary, which say when the server registered each member. Someone
- * who can sign in as two users can fake an agreement between them, and the file will be valid. The only sign may be a
- * device that is newer than its user's real one.
+ * Returns the sentences of the report's summary that say when the server registered each member. Someone who can sign
+ * in as two users can fake an agreement between them, and the file will be valid. The only sign may be a device that is
+ * newer than its user's real one.
  */
 export function identityText(members: readonly Member[]): string {
   const known = members.map(
     (member) =>
       `${isDevice(member) ? "the device of " : ""}${namesText([member], members)} on ${timeText(member.issuedAt)}`,
   );
-  return `Only the server vouches for the names, and one person could be behind several of them. It registered ${listText(known.sort())}.`;
+  return `One person could be behind several of the names. The server registered ${listText(known.sort())}.`;
 }
 
 /**
@@ -42,7 +42,7 @@ export function scopeText(members: readonly Member[]): string | undefined {
     length === 1
       ? "one device, and the same person"
       : `these ${length === 2 ? "two" : length} devices, and the same people`;
-  return `It covers only ${whose} may have others. Anything said on another phone or browser is not included.`;
+  return `The file covers only ${whose} may have others. Anything said on another phone or browser is not included.`;
 }
 
 /** Returns the finding on which users the devices belong to, or an empty list if no member is a device. */

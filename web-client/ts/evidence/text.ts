@@ -41,12 +41,12 @@ function messageText({
  * The verdict comes first, and is repeated at the end because a long report scrolls it out of view.
  */
 export function reportText(report: Report): string {
-  const { verdict, headline, advice, summary, technical, remarks, findings, limits, fingerprint } = report;
+  const { verdict, headline, advice, caveat, summary, technical, remarks, findings, limits, fingerprint } = report;
   const messages = verdict === "failed" ? [] : report.messages;
   const box = [headline, ...advice].join("\n");
   return [
     box,
-    [summary, ...remarks, technical].filter(Boolean).join("\n"),
+    [caveat, summary, ...remarks, technical].filter(Boolean).join("\n"),
     ...messages.map(messageText),
     ...findings.map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join("\n  ")),
     ...(fingerprint === undefined ? [] : [`Server fingerprint: ${fingerprint}`]),

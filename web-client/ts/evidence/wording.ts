@@ -21,7 +21,12 @@ export interface Explanation {
   readonly headline: string;
   /** One or two lines that say whether the file is complete, and what to do or read before relying on it. */
   readonly advice: readonly string[];
-  /** A longer explanation, to show below `headline` and `advice`. */
+  /**
+   * One short line that says who vouches for the members' names. Show it between `advice` and the messages, whatever
+   * the verdict's colour. Absent if the check failed.
+   */
+  readonly caveat?: string;
+  /** A longer explanation, which can follow the messages. If the check failed, it explains why. */
   readonly summary: string;
   /**
    * The number of the invalid line and the verifier's reason for rejecting it. This can quote the file, so display it
@@ -91,6 +96,8 @@ const PROBLEMS: Record<ExportProblem, readonly [headline: string, summary: strin
   altered: ["This file was changed", "Its content does not match what was signed."],
 };
 
+const CAVEAT = "Only the server vouches for the names.";
+
 const LIMITS = [
   "Who is behind a name. One party can use several names. A name belongs to whichever person or program holds its key, and the server's operator can issue any name.",
   "That a message is true, or that the others read it or agree with it. Their software signs and stores messages automatically.",
@@ -149,7 +156,7 @@ export function explainMissingKey(): Explanation {
     headline: "This file cannot be checked without a key",
     advice: ["Ask for a new export, or get the server's full key from a member you trust."],
     summary:
-      "It does not say which server it comes from, because it is a bare history or an excerpt, or its first line was removed. A fingerprint is not enough to check it.",
+      "It does not say which server it comes from, because it is a bare history or an old proof of one message, or its first line was removed. A fingerprint is not enough to check it.",
     ...UNCHECKED,
   };
 }
@@ -172,7 +179,8 @@ export function explainExport(
   return {
     headline: provenText(result, isKeyTrusted) + doubtsText(findings, result),
     advice: adviceOf(result, messages, findings.flatMap(doubtsOf)),
-    summary: [identityText(members), contents, scopeText(members), trustText(isKeyTrusted)].filter(Boolean).join(" "),
+    caveat: CAVEAT,
+    summary: [contents, identityText(members), scopeText(members), trustText(isKeyTrusted)].filter(Boolean).join(" "),
     remarks: [...(posts.some(({ content }) => isTidied(content)) ? [TIDIED] : []), ...remarks],
     messages,
     files: matching.files,
