@@ -148,10 +148,13 @@ describe("files", () => {
     const verdict = (expected, hasText) =>
       page.locator(`.outcome:focus:has([data-verdict="${expected}"])`, { hasText }).waitFor();
     await page.getByTestId("file").setInputFiles([file("contract.pdf", "pay 9"), history]);
-    await verdict("wrong-file", "a supplied file does not match any attachment");
+    const summary = (hasText) => page.locator("#summary", { hasText }).waitFor();
+    await verdict("wrong-file");
+    await summary("a supplied file does not match any attachment");
     await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
     await page.keyboard.press("Enter");
-    await verdict("wrong-file", "The file comes from the server you expected");
+    await summary("The file comes from the server you expected");
+    await verdict("wrong-file");
     assert.equal(await page.locator(".verdict.bad").count(), 1);
     assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"Note: File 1: It was not supplied/);
     await assertAccessible(page);

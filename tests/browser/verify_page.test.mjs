@@ -38,6 +38,12 @@ const boxColour = (page) => colourOf(page.getByTestId("verdict"), "backgroundCol
 const boxSign = (page) => page.locator("#headline").getAttribute("data-sign");
 const choose = (page, text, name = "history.jsonl") =>
   page.getByTestId("file").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
+/** The part of a phone's screen that the browser's own bars leave visible. */
+const PHONE = { width: 360, height: 640 };
+async function assertFirstMessageOnScreen(page) {
+  const { y, height } = await page.locator("[data-testid=post] > blockquote").first().boundingBox();
+  assert.ok(y + height <= PHONE.height, `the first message ends ${y + height} pixels down the screen`);
+}
 async function enterKey(page, key) {
   await page.getByTestId("key").fill(key);
   await page.keyboard.press("Enter");
@@ -92,9 +98,10 @@ describe("the page that checks a history", () => {
   });
 
   test("nothing is green until the fingerprint matches, and the verdict leads to that step", async () => {
-    const page = await open({ viewport: { width: 360, height: 740 } });
+    const page = await open({ viewport: PHONE });
     await press(page, "Conversation");
     await verdict(page, "intact");
+    await assertFirstMessageOnScreen(page);
     assert.equal(await page.locator(".full").count(), 0);
     assert.deepEqual([await boxColour(page), await boxSign(page)], ["yellow", "!"]);
     await press(page, "Compare the fingerprint");
@@ -103,8 +110,8 @@ describe("the page that checks a history", () => {
     await verdict(page, "verified");
     assert.equal(await page.locator(".finding.full").count(), 6);
     assert.deepEqual([await boxColour(page), await boxSign(page)], ["green", "✓"]);
-    const { y } = await page.getByTestId("post").first().boundingBox();
-    assert.ok(y < 740, `the messages begin ${y} pixels down the screen`);
+    await assertFirstMessageOnScreen(page);
+    await page.locator(".outcome", { hasText: "Only the server vouches for the names." }).waitFor();
     await press(page, "Price changed");
     await verdict(page, "failed", "Do not rely on this file. Ask the sender for the original");
     assert.deepEqual([await boxColour(page), await boxSign(page)], ["red", "✕"]);
@@ -178,7 +185,7 @@ describe("the page that checks a history", () => {
     await enterKey(page, await fingerprintOf(await bob.registryKey()));
     await verdict(page, "verified", /Complete as of .*Read the note on message 3 before you rely on that message/);
     assert.equal(await boxColour(page), "green");
-    assert.match(await page.locator(".outcome .warnings").textContent(), /Check the note on message 3/);
+    assert.match(await page.locator("#summary .warnings").textContent(), /Check the note on message 3/);
     assert.match(
       await page.getByTestId("post").last().textContent(),
       /Is the office open\?YesNote: Written without seeing message 2\./,
@@ -240,6 +247,15 @@ describe("the page that checks a history", () => {
     await page
       .locator('[data-verdict="open-ended"]', { hasText: "ann has not confirmed that there are no later messages" })
       .waitFor();
+
+    const { file: excerpt } = await ann.excerpt(ben.address, { from: 1, to: 1 });
+    await page.getByTestId("file").setInputFiles([await upload("excerpt.jsonl", excerpt), anns]);
+    await compared("longer", "File 2 is longer by 2 messages");
+    assert.deepEqual(await page.locator(".messages :is(h2, blockquote)").allTextContents(), [
+      ...["Only in file 2: earlier messages", "Ten chairs?"],
+      ...["Only in file 2: later messages", "They will be a month late"],
+      ...["In both files, numbered as in file 2", "Yes"],
+    ]);
   });
 
   test("two files in which one name has different keys get a warning", async (t) => {

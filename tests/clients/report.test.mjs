@@ -136,11 +136,12 @@ test("the verdict begins with what is proved and by whom, and then says who has 
   );
 });
 
-test("the first lines of a green report say that the names are the server's word, and since when it knows each", async () => {
+test("a green report says that only the server vouches for the names, and when it registered each", async () => {
   const report = await check(sample, { key });
   const [, summary] = reportText(report).split("\n\n");
   assert.equal(report.verdict, "verified");
-  assert.match(summary, /Only the server vouches for the names, and one person could be behind several of them/);
+  assert.equal(report.caveat, "Only the server vouches for the names.");
+  assert.match(summary, /^Only the server vouches for the names\.\n.*One person could be behind several of the names/);
   for (const { agent, issuedAt } of report.result.members)
     assert.ok(summary.includes(`${agent.slice("agent:".length)} on ${timeText(issuedAt)}`), summary);
 });
@@ -173,9 +174,45 @@ test("two files are compared only if both are valid and of one conversation, and
     [short, forged, { kind: "unrelated", main: 0 }],
     [short, { ...whole, fingerprint: "another" }, { kind: "unrelated" }],
     [short, changed({ conversationId: "another" }), { kind: "unrelated" }],
-    [whole, changed({ posts: posts.slice(1), fromFirstPost: false }), { kind: "unrelated" }],
   ])
     assert.partialDeepStrictEqual(compare(first, second), expected);
+});
+
+test("excerpts are compared by their records, wherever each file starts", async () => {
+  const report = await check(sample);
+  /** Builds a file with one record for each letter, of which the first follows the record `previous`. */
+  const fileOf = (previous, letters, isExcerpt = true) => {
+    const posts = [...letters].map((recordHash, at) => ({
+      recordHash,
+      previousRecordHash: letters[at - 1] ?? previous,
+    }));
+    return { ...report, result: { ...report.result, posts, isExcerpt } };
+  };
+  const whole = fileOf(null, "abcde", false);
+  for (const [first, second, kind, starts, shared] of [
+    [whole, fileOf("b", "cd"), "longer", [2, 0], 2],
+    [whole, fileOf(null, "ab"), "longer", [0, 0], 2],
+    [whole, fileOf("d", "e"), "longer", [4, 0], 1],
+    [whole, fileOf(null, "", false), "longer", [0, 0], 0],
+    [fileOf("a", "bcd"), fileOf("b", "c"), "longer", [1, 0], 1],
+    [whole, fileOf(null, "abcde"), "same", [0, 0], 5],
+    [whole, fileOf("b", "cX"), "conflict", [2, 0], 1],
+    [whole, fileOf("d", "XY"), "conflict", [4, 0], 0],
+  ]) {
+    // The first file is the fuller one, in whichever order the files are given.
+    for (const [main, comparison] of [compare(first, second), compare(second, first)].entries()) {
+      assert.partialDeepStrictEqual(comparison, { kind, shared, main });
+      assert.deepEqual(comparison.starts, main === 0 ? starts : starts.toReversed());
+    }
+  }
+  assert.equal(
+    compare(whole, fileOf("b", "cX")).headline,
+    "The files contradict each other at message 4 of file 1 and message 2 of file 2",
+  );
+  // These overlap the whole export, continue it, or have nothing in common with it.
+  for (const other of [fileOf("c", "def"), fileOf("e", "f"), fileOf("X", "Y")])
+    for (const { headline } of [compare(whole, other), compare(other, whole)])
+      assert.equal(headline, "The files cannot be compared");
 });
 
 test("a comparison warns if one name has two keys, and only then", async () => {
@@ -260,7 +297,7 @@ test("an export in an older format gets one error that says so", async () => {
 });
 
 test("an export in a newer format is not called a forgery", async () => {
-  const { verdict, headline } = await check(lines.with(0, lines[0].replace('"version":4', '"version":5')), { key });
+  const { verdict, headline } = await check(lines.with(0, lines[0].replace('"version":4', '"version":6')), { key });
   assert.deepEqual([verdict, headline], ["failed", "This file is too new for this checker"]);
 });
 

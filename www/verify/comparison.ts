@@ -1,19 +1,27 @@
 /**
  * In a dispute each side brings its own export, and one may have ended the file early. This file compares two checked
- * exports. Start at `compare`.
+ * exports, either of which may be an excerpt. Start at `compare`.
  *
- * A record's hash covers all earlier records. So two files agree up to the last hash that they share.
+ * A record's hash covers all earlier records, so two files agree up to the last hash that they share. Records are
+ * matched by their predecessors rather than by their numbers, because each file numbers its messages from 1.
  */
-import { type Finding, type Member, namesText, type Report, timeText } from "@conclave/client/verify";
+import {
+  type Finding,
+  type Member,
+  namesText,
+  type Report,
+  timeText,
+  type VerifiedExport,
+} from "@conclave/client/verify";
 
 /** How two files relate. The words call them "file 1" and "file 2", because strangers chose their names. */
 export interface Comparison {
   /**
    * - `same`: both have the same messages.
    * - `longer`: one has all messages of the other, and more.
-   * - `conflict`: they have different messages at one position of the same conversation.
+   * - `conflict`: they have different messages with the same predecessor.
    * - `two-keys`: one name has different keys in the two files, so they may have different authors.
-   * - `unrelated`: they are of different conversations, or one of them cannot be compared.
+   * - `unrelated`: they are of different conversations, one of them is invalid, or neither contains the other.
    */
   readonly kind: "same" | "longer" | "conflict" | "two-keys" | "unrelated";
   readonly headline: string;
@@ -23,9 +31,11 @@ export interface Comparison {
    * honest one.
    */
   readonly notes: readonly string[];
-  /** How many messages both files begin with. */
+  /** For each file, the number of its messages that precede the other file's first message. At least one is 0. */
+  readonly starts: readonly [number, number];
+  /** The number of consecutive messages, counted from `starts`, that both files contain. */
   readonly shared: number;
-  /** The index of the file whose own report matters most: the longer one, or the only valid one. */
+  /** The index of the file whose own report matters most: the fuller one, or the only valid one. */
   readonly main: 0 | 1;
 }
 
@@ -37,6 +47,7 @@ function unrelated(headline: string, summary: string, main: 0 | 1 = 0): Comparis
     headline,
     summary: `${summary} The report below covers only file ${main + 1}.`,
     notes: [],
+    starts: [0, 0],
     shared: 0,
     main,
   };
@@ -96,6 +107,7 @@ function twoKeys(members: readonly Member[], reports: readonly Report[]): Compar
     headline: `${who} ${names.length === 1 ? "has" : "have"} different keys in the two files`,
     summary: `${cause} Before you rely on either file, ask ${who} whether they took part in both. To see the verdict for each file, check it on its own.`,
     notes: reports.map((report, index) => `${noteOn(report, index)} ${keysText(report, members)}`),
+    starts: [0, 0],
     shared: 0,
     main: 0,
   };
@@ -125,43 +137,80 @@ export function compare(first: Report, second: Report): Comparison {
       "The files are from different conversations",
       "They have different members, so neither says anything about the other.",
     );
-  if (!one.fromFirstPost || !other.fromFirstPost)
-    return unrelated("The files cannot be compared", "An excerpt does not show where in the conversation it starts.");
-  const length = Math.min(one.posts.length, other.posts.length);
-  const fork = one.posts
-    .slice(0, length)
-    .findIndex((post, index) => post.recordHash !== other.posts[index]?.recordHash);
-  if (fork >= 0) {
-    const summary = `Both have valid signatures, but a conversation cannot have two versions. Either members signed both, or someone else used their keys. Unless the notes below show which file is false, do not rely on either from message ${fork + 1} onwards.`;
-    return {
-      kind: "conflict",
-      headline: `The files contradict each other at message ${fork + 1}`,
-      summary,
-      notes: [first, second].map(noteOn),
-      shared: fork,
-      main: 0,
-    };
+  return compareRecords([first, second], one, other);
+}
+
+type Posts = VerifiedExport["posts"];
+type Overlap = Pick<Comparison, "starts" | "shared">;
+
+/** Aligns two files at the first records that have the same predecessor. Returns `undefined` if there are none. */
+function overlapOf(one: Posts, other: Posts): Overlap | undefined {
+  const startIn = (posts: Posts, [first]: Posts): number =>
+    first === undefined ? 0 : posts.findIndex((post) => post.previousRecordHash === first.previousRecordHash);
+  const inOne = startIn(one, other);
+  const inOther = startIn(other, one);
+  if (inOne < 0 && inOther < 0) return undefined;
+  const starts = [Math.max(inOne, 0), Math.max(inOther, 0)] as const;
+  const hashes = new Set(other.map(({ recordHash }) => recordHash));
+  return { starts, shared: one.filter(({ recordHash }) => hashes.has(recordHash)).length };
+}
+
+/** Compares the records of two valid files from the same conversation. */
+function compareRecords(reports: readonly [Report, Report], one: VerifiedExport, other: VerifiedExport): Comparison {
+  const overlap = overlapOf(one.posts, other.posts);
+  if (overlap !== undefined) {
+    const { starts, shared } = overlap;
+    if (starts[0] + shared < one.posts.length && starts[1] + shared < other.posts.length)
+      return conflict(reports, overlap);
+    if (shared === one.posts.length || shared === other.posts.length) return contained(reports, overlap, one, other);
   }
-  const more = Math.abs(one.posts.length - other.posts.length);
-  if (more === 0) {
-    const summary =
-      "They may differ in who confirmed where the conversation ends, and when. The report below covers file 1.";
+  return unrelated(
+    "The files cannot be compared",
+    "They cover different parts of the conversation, and neither contains all of the other's messages.",
+  );
+}
+
+function conflict(reports: readonly Report[], overlap: Overlap): Comparison {
+  const { starts, shared } = overlap;
+  const [inOne, inOther] = starts.map((start) => `message ${start + shared + 1}`);
+  const where = inOne === inOther ? inOne : `${inOne} of file 1 and ${inOther} of file 2`;
+  return {
+    kind: "conflict",
+    headline: `The files contradict each other at ${where}`,
+    summary:
+      "Both have valid signatures, but a conversation cannot have two versions. Either members signed both, or someone else used their keys. Unless the summary below shows which file is false, do not rely on either from that message onwards.",
+    notes: reports.map(noteOn),
+    ...overlap,
+    // The file that starts earlier can show warnings on the shared messages that depend on the earlier ones.
+    main: starts[1] > 0 ? 1 : 0,
+  };
+}
+
+/** Describes two files of which one contains every record of the other. */
+function contained(
+  reports: readonly [Report, Report],
+  overlap: Overlap,
+  one: VerifiedExport,
+  other: VerifiedExport,
+): Comparison {
+  const surplus = other.posts.length - one.posts.length;
+  // With the same records, a whole export is fuller than an excerpt, because it also says where the conversation ends.
+  const main = surplus > 0 || (surplus === 0 && one.isExcerpt && !other.isExcerpt) ? 1 : 0;
+  const lesser = main === 0 ? 1 : 0;
+  const covers = `The report below covers file ${main + 1}.`;
+  const common = { notes: [noteOn(reports[lesser], lesser)], ...overlap, main } as const;
+  if (surplus === 0)
     return {
       kind: "same",
-      headline: `Both files have the same ${messagesText(length)}`,
-      summary,
-      notes: [noteOn(second, 1)],
-      shared: length,
-      main: 0,
+      headline: `Both files have the same ${messagesText(overlap.shared)}`,
+      summary: `They may differ in who confirmed where the conversation ends, and when. ${covers}`,
+      ...common,
     };
-  }
-  const main = one.posts.length > length ? 0 : 1;
+  const why = (lesser === 0 ? one : other).isExcerpt ? "is an excerpt" : "may be older, or may have been ended early";
   return {
     kind: "longer",
-    headline: `File ${main + 1} is longer by ${messagesText(more)}`,
-    summary: `It starts with the same ${messagesText(length)} as file ${2 - main}. The shorter file may be older, or may have been ended early. The report below covers file ${main + 1}.`,
-    notes: [main === 0 ? noteOn(second, 1) : noteOn(first, 0)],
-    shared: length,
-    main,
+    headline: `File ${main + 1} is longer by ${messagesText(Math.abs(surplus))}`,
+    summary: `It contains every message in file ${lesser + 1}, which ${why}. ${covers}`,
+    ...common,
   };
 }

@@ -9,7 +9,7 @@ import { SAMPLES, verifierModule } from "./embedded.js";
 import { picturesOf } from "./pictures.js";
 import { postsView } from "./posts.js";
 import { type CheckedExport, comparedPostsView, comparisonView, type TwoExports } from "./two_files.js";
-import { detailsView, findingsView, isServerChecked, limitsView, verdictView } from "./views.js";
+import { detailsView, findingsView, isServerChecked, limitsView, summaryView, verdictView } from "./views.js";
 
 const picker = byId("file") as HTMLInputElement;
 const attachedPicker = byId("attached-files") as HTMLInputElement;
@@ -69,7 +69,8 @@ async function check(inputs: Inputs): Promise<void> {
 
 /** Returns the report. */
 function showOne({ file, report, pictures }: CheckedExport): Report {
-  show(file, report, [verdictView(file, report), ...postsView(report, pictures)], findingsView(report));
+  const posts = postsView(report, pictures);
+  show(file, report, [verdictView(file, report), ...posts, ...summaryView(report)], findingsView(report));
   return report;
 }
 
@@ -79,8 +80,9 @@ function showTwo(both: TwoExports): Report {
   const { file, report } = both[comparison.main];
   const verdict = isDisputed(comparison) ? [] : [verdictView(file, report)];
   const posts = comparedPostsView(both, comparison);
+  const summary = summaryView(isDisputed(comparison) ? undefined : report, comparison.notes);
   const findings = isDisputed(comparison) ? [] : findingsView(report);
-  show(file, report, [comparisonView(both, comparison), ...verdict, ...posts], findings);
+  show(file, report, [comparisonView(both, comparison), ...verdict, ...posts, ...summary], findings);
   return report;
 }
 

@@ -13,11 +13,13 @@ const RETIRED =
   "Warning: The author's device was retired, or their name suspended, before the server timestamped this file.";
 
 /** A section with only some of a file's posts: from the index `start`, and before `end`. */
-interface Range {
+export interface Range {
   readonly id: string;
   readonly title: string;
   readonly start: number;
-  readonly end?: number;
+  readonly end: number;
+  /** Whether another section follows. Only the last one has the legend. */
+  readonly isFollowed?: boolean;
 }
 
 /** For each list, the function that adds all its remaining posts. */
@@ -62,7 +64,7 @@ export function postsView({ messages, files, verdict }: Report, pictures: Pictur
       element("h2", {}, range?.title ?? (verified ? "Who said what" : "Messages before the problem")),
       list,
       more,
-      range?.start ? null : element("p", { class: "quiet legend" }, LEGEND),
+      range?.isFollowed ? null : element("p", { class: "quiet legend" }, LEGEND),
       verified
         ? null
         : element("p", { class: "stopped" }, "The check failed after this point. Do not rely on this file."),

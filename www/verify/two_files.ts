@@ -3,7 +3,7 @@ import type { Report } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 import type { Comparison } from "./comparison.js";
 import type { Pictures } from "./pictures.js";
-import { postsView } from "./posts.js";
+import { postsView, type Range } from "./posts.js";
 import { isServerChecked, untrusted } from "./views.js";
 
 /** A file with its report. */
@@ -26,7 +26,7 @@ const TONES: Record<Comparison["kind"], string> = {
   unrelated: "partial",
 };
 
-export function comparisonView(both: TwoExports, { kind, headline, summary, notes }: Comparison): HTMLElement {
+export function comparisonView(both: TwoExports, { kind, headline, summary }: Comparison): HTMLElement {
   const isUnchecked = kind !== "unrelated" && !both.every(({ report }) => isServerChecked(report));
   return element(
     "section",
@@ -45,22 +45,38 @@ export function comparisonView(both: TwoExports, { kind, headline, summary, note
       element("p", {}, summary),
       isUnchecked ? element("p", { class: "remark" }, UNCHECKED) : null,
     ),
-    ...notes.map((note) => element("p", { class: "remark" }, note)),
   );
 }
 
-/** The messages that only one file has come first, because the reader is looking for them. */
-export function comparedPostsView(both: TwoExports, { kind, shared, main }: Comparison): HTMLElement[] {
-  const { report, pictures } = both[main];
-  if (kind === "same" || kind === "unrelated") return postsView(report, pictures);
+/** Returns the ranges of a file's messages that the other file lacks: those before the overlap, and those after it. */
+function exclusiveRanges({ report }: CheckedExport, index: 0 | 1, { starts, shared }: Comparison): Range[] {
+  const id = `only-${index + 1}`;
+  const title = `Only in file ${index + 1}`;
+  const start = starts[index];
+  const later = { id, title, start: start + shared, end: report.messages.length };
+  if (start === 0) return [later];
   return [
-    ...both.flatMap((one, index) =>
-      postsView(one.report, one.pictures, {
-        id: `only-${index + 1}`,
-        title: `Only in file ${index + 1}`,
-        start: shared,
-      }),
-    ),
-    ...postsView(report, pictures, { id: "messages", title: "In both files", start: 0, end: shared }),
+    { id: `${id}-earlier`, title: `${title}: earlier messages`, start: 0, end: start },
+    { ...later, title: `${title}: later messages` },
   ];
+}
+
+function sharedRange({ starts, shared, main }: Comparison): Range {
+  const title = starts[0] === starts[1] ? "In both files" : `In both files, numbered as in file ${main + 1}`;
+  return { id: "messages", title, start: starts[main], end: starts[main] + shared };
+}
+
+/** The messages that only one file has come first, because the reader is looking for them. */
+export function comparedPostsView(both: TwoExports, comparison: Comparison): HTMLElement[] {
+  const { kind, main } = comparison;
+  if (kind === "same" || kind === "unrelated") return postsView(both[main].report, both[main].pictures);
+  const sections = [
+    ...([0, 1] as const).flatMap((index) =>
+      exclusiveRanges(both[index], index, comparison).map((range) => ({ ...both[index], range })),
+    ),
+    { ...both[main], range: sharedRange(comparison) },
+  ].filter(({ range }) => range.start < range.end);
+  return sections.flatMap(({ report, pictures, range }, index) =>
+    postsView(report, pictures, { ...range, isFollowed: index < sections.length - 1 }),
+  );
 }

@@ -37,21 +37,38 @@ function folded(id: string, title: string, ...contents: (HTMLElement | null)[]):
   return element("details", { id }, element("summary", {}, element("h2", {}, title)), ...contents);
 }
 
-/** Draws the coloured box, which has at most three lines, and the explanation below it. */
-export function verdictView(file: File, report: Report): HTMLElement {
-  const { verdict, headline, advice, summary, remarks, findings } = report;
-  const tone = report.needsKey ? "partial" : VERDICT_TONES[verdict];
-  const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
-  compare.addEventListener("click", () => {
-    byId("key").focus({ preventScroll: true });
-    byId("compare").scrollIntoView({ block: "center" });
+/** The length above which a headline is set in smaller type, because it would otherwise fill a phone's screen. */
+const LONG_HEADLINE_LENGTH = 140;
+
+const NEXT_STEPS = {
+  intact: { label: "Compare the fingerprint", id: "key", block: "center" },
+  partial: { label: "Read the warnings", id: "summary", block: "start" },
+} as const;
+
+/** Returns the findings with a warning or a note. The box already covers the server and an open end. */
+const doubtfulFindings = ({ findings }: Report): Finding[] =>
+  findings.filter((finding) => finding.topic !== "server" && ["partial", "note"].includes(toneOf(finding)));
+
+/** Returns a button that scrolls past the messages to the reader's next step, if the verdict asks for one. */
+function nextStepButton({ verdict }: Report): HTMLElement | undefined {
+  if (verdict !== "intact" && verdict !== "partial") return undefined;
+  const { label, id, block } = NEXT_STEPS[verdict];
+  const button = element("button", { type: "button", class: verdict === "intact" && "primary" }, label);
+  button.addEventListener("click", () => {
+    byId(id).focus({ preventScroll: true });
+    byId(id).scrollIntoView({ block });
   });
-  // The box names at most one message, and the findings come after the messages. An open end is already in the box.
-  const pointers = findings
-    .filter((finding) => finding.topic !== "server" && ["partial", "note"].includes(toneOf(finding)))
-    .map((finding) =>
-      element("li", { class: toneOf(finding) }, `${finding.question} `, element("strong", {}, `${finding.answer}.`)),
-    );
+  return button;
+}
+
+/**
+ * Draws the coloured box, which has at most three lines, and one line below it. Anything more belongs in `summaryView`,
+ * so that the first message fits on a phone's first screen.
+ */
+export function verdictView(file: File, report: Report): HTMLElement {
+  const { verdict, headline, advice, caveat, summary } = report;
+  const tone = report.needsKey ? "partial" : VERDICT_TONES[verdict];
+  const button = nextStepButton(report);
   return element(
     "section",
     { class: "outcome", tabindex: "-1", "aria-labelledby": "headline", "aria-describedby": "advice" },
@@ -59,14 +76,40 @@ export function verdictView(file: File, report: Report): HTMLElement {
     element(
       "div",
       { class: `verdict ${tone}`, "data-testid": "verdict", "data-verdict": verdict },
-      element("h2", { id: "headline", "data-sign": SIGNS[tone] }, headline),
+      element(
+        "h2",
+        { id: "headline", class: headline.length > LONG_HEADLINE_LENGTH && "long", "data-sign": SIGNS[tone] },
+        headline,
+      ),
       element("div", { id: "advice" }, ...advice.map((line) => element("p", {}, line))),
     ),
-    verdict === "intact" ? element("div", { class: "row screen" }, compare) : null,
-    pointers.length === 0 ? null : element("ul", { class: "warnings" }, ...pointers),
-    element("p", { id: "summary", class: "remark quiet" }, summary),
-    ...remarks.map((remark) => element("p", { class: "remark quiet" }, remark)),
+    button && element("div", { class: "row screen" }, button),
+    // The summary of a failed check says what is wrong, so it stays with the verdict.
+    element("p", { class: "remark quiet" }, verdict === "failed" ? summary : caveat),
   );
+}
+
+/**
+ * Draws the section below the messages: the warnings and notes in brief, the summary and the remarks. `notes` are
+ * further paragraphs about a compared file. Omit `report` if its verdict is not shown.
+ */
+export function summaryView(report: Report | undefined, notes: readonly string[] = []): HTMLElement[] {
+  const warnings = (report === undefined ? [] : doubtfulFindings(report)).map((finding) =>
+    element("li", { class: toneOf(finding) }, `${finding.question} `, element("strong", {}, `${finding.answer}.`)),
+  );
+  const summary = report === undefined || report.verdict === "failed" ? [] : [report.summary];
+  const remarks = [...summary, ...(report?.remarks ?? [])];
+  if (remarks.length + notes.length === 0) return [];
+  return [
+    element(
+      "section",
+      { id: "summary", tabindex: "-1", "aria-labelledby": "summary-title" },
+      element("h2", { id: "summary-title" }, "Summary"),
+      warnings.length === 0 ? null : element("ul", { class: "warnings" }, ...warnings),
+      ...remarks.map((remark) => element("p", { class: "remark quiet" }, remark)),
+      ...notes.map((note) => element("p", { class: "remark" }, note)),
+    ),
+  ];
 }
 
 /** A forger with a server of their own can make an `intact` file. So nothing is green until the fingerprint matches. */
