@@ -87,6 +87,10 @@ const SCRIPTS = {
         await hasText(bob, "agent:clerk", "agent:bob said: hello");
       }),
   },
+  "docs/ask.md": {
+    createServer: ["release/assistant", "the guide's refund ends in a receipt"],
+    defineAction: ["release/assistant", "the guide's refund ends in a receipt"],
+  },
   "docs/away.md": {
     "endpoint.settled": async (code, scope) => {
       await stage.run(code, scope);

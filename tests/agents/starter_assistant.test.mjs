@@ -1,111 +1,382 @@
-// Attacks the starter's assistant, which docs/ask.md shows, in workerd. The link is not delayed, because each step
-// awaits the one before.
+// Tests the starter's approvals in workerd, with the refund that docs/ask.md adds. Only the tests of honest approvals
+// use a slow link, because each step of the others awaits the one before.
 
 import assert from "node:assert/strict";
+import http from "node:http";
 import path from "node:path";
-import { after, before, test } from "node:test";
-import { contentText, Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
-import { retireDevice } from "../../target/client-package/dist/app.js";
-import { verify } from "../../target/client-package/dist/verify.js";
+import { after, before, describe, test } from "node:test";
+import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
+import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
+import { checkExport, fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
+import { listen } from "../support/listen.mjs";
+import { Relay } from "../support/relay.mjs";
+import { templateWorker } from "../support/template_worker.mjs";
 import { until } from "../support/until.mjs";
 
 const ASSISTANT = "agent:assistant";
+const HOUR_MS = 3_600_000;
+const OPERATOR_TOKEN = "o".repeat(43);
 const VARIABLES = {
   STAND_IN_LOGIN: "local",
   CONCLAVE_IDENTIFIER: "starter.example.org",
   CONCLAVE_REGISTRY_POLICY: "token",
+  CONCLAVE_LIMITS_FACTOR: "100",
+  CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN,
 };
+
+/** The shop's purchases by number. A refund is answered with `status`, or never if that is `undefined`. */
+const purchases = new Map();
+const shop = http.createServer((request, response) => {
+  const purchase = purchases.get(request.url.split("/")[2]);
+  if (request.method === "GET") return response.end(JSON.stringify({ user: purchase.user, euros: 80 }));
+  purchase.attempts += 1;
+  if (purchase.status) response.writeHead(purchase.status).end();
+});
 
 const objects = new AgentObjects();
 const folder = temporaryFolder();
 const call = (...args) => objects.call("assistant", ...args);
+let worker;
 before(async () => {
+  worker = templateWorker(["chat"], await listen(shop));
   await objects.listen();
-  await objects.start(VARIABLES, "tests/agents/starter_assistant_worker.js", "Assistant");
+  await objects.start(VARIABLES, worker.entry, "Assistant");
   await call("start");
 });
-after(() => objects.stop().finally(() => folder.remove()));
+after(async () => {
+  shop.close().closeAllConnections();
+  worker.remove();
+  await objects.stop().finally(() => folder.remove());
+});
 
-function deviceOf(name) {
-  const headers = { cookie: `stand-in-user=${name}@example.org` };
-  return Endpoint.open({ url: `${objects.url}/conclave`, store: path.join(folder.path, crypto.randomUUID()), headers });
+const loginOf = (user) => ({ cookie: `stand-in-user=${user.replace("user:", "")}` });
+
+function deviceOf(name, { url } = objects) {
+  const store = path.join(folder.path, crypto.randomUUID());
+  return Endpoint.open({ url: `${url}/conclave`, store, headers: loginOf(`${name}@example.org`) });
 }
 
-const ordersOf = async ({ user }) => (await call("stored", "order:")).filter((order) => order.user === user);
+const get = ({ user }, route) => fetch(`${objects.url}/api/orders${route}`, { headers: loginOf(user) });
+const ordersOf = async (device) => (await (await get(device, "")).json()).orders;
+const statusesOf = async (device) => (await ordersOf(device)).map(({ status }) => status);
 const questionsOf = ({ user }) => `question:${encodeURIComponent(user)}:`;
-const postOf = (text, to) => withContext(text, { at: Date.now(), after: null, ...(to && { replyTo: to.hash }) });
 
-/** Returns the assistant's reply. */
-async function say(device, text, to, address = ASSISTANT) {
-  const { hash } = await device.send(address, postOf(text, to));
-  const reply = await until(`the reply to "${text}"`, async () =>
-    (await device.history(address)).entries.find(({ content }) => readContent(content).context.replyTo === hash),
-  );
-  return { hash: reply.hash, text: contentText(reply.content), request: { hash } };
+async function reportOn(device, { hash }) {
+  const receipt = await (await get(device, `/receipt?order=${hash}`)).blob();
+  return checkExport(receipt, { key: await fingerprintOf(await device.registryKey()) });
 }
 
-test("only the asked user's yes to the proposal orders, once, and both proofs verify", async () => {
-  await using ann = await deviceOf("ann");
-  await using ben = await deviceOf("ben");
-  const group = `group:${[ann.name, ben.name, "assistant"].sort().join()}`;
-  const proposal = await say(ann, "order a pizza", undefined, group);
-  await say(ben, "order a yacht", undefined, group);
-  for (const text of ["Yes", "No"]) assert.match((await say(ben, text, proposal, group)).text, /not open/);
-  assert.match((await say(ann, "Yes", undefined, group)).text, /press a button/);
-  await say(ann, "Yes", proposal.request, group);
-  await say(ann, "Yes, if it is free", proposal, group);
-  await say(ann, "Yes", proposal, ASSISTANT);
-  assert.deepEqual([...(await ordersOf(ann)), ...(await ordersOf(ben))], []);
+/** Sends a post that has seen only the post `to`, if there is one. `context` overrides fields of its context. */
+function send(device, text, to, context) {
+  const seen = to ? { after: to.hash, replyTo: to.hash } : { after: null };
+  return device.send(to?.address ?? ASSISTANT, withContext(text, { at: Date.now(), ...seen, ...context }));
+}
 
-  await call("repeatNext");
-  const done = await say(ann, "Yes", proposal, group);
-  assert.match(done.text, /I have ordered/);
-  assert.match((await say(ann, "Yes", proposal, group)).text, /not open/);
-  const [{ item, proofs }, ...others] = await ordersOf(ann);
-  assert.deepEqual([item, others], ["a pizza", []]);
-  const key = await ann.registryKey();
-  const files = await Promise.all(proofs.map((file) => verify(file, key, { excerpt: true })));
-  assert.deepEqual(
-    files.map(({ verified, posts }) => verified && posts[0].hash),
-    [proposal.hash, done.request.hash],
-  );
+/** Waits for the assistant's first reply to `request` whose text matches `pattern`. */
+function replyTo(device, request, pattern = /./, address = ASSISTANT) {
+  return until(`a reply that matches ${pattern}`, async () => {
+    const { entries } = await device.history(address, { last: 50 });
+    return entries
+      .filter(({ author }) => author === ASSISTANT)
+      .map(({ hash, content }) => ({ hash, address, request, ...readContent(content) }))
+      .find(({ text, context }) => context.replyTo === request.hash && pattern.test(text));
+  });
+}
+
+const say = async (device, text, to, context) =>
+  replyTo(device, await send(device, text, to, context), /./, to?.address);
+
+/** Creates a purchase whose refund gets `status`, and has the assistant propose that refund. */
+async function proposeRefund(device, status) {
+  const number = `A-${purchases.size}`;
+  const purchase = { user: device.user, status, attempts: 0 };
+  purchases.set(number, purchase);
+  return { purchase, proposal: await say(device, `refund ${number} 20`) };
+}
+
+async function approveRefund(device, status) {
+  const { purchase, proposal } = await proposeRefund(device, status);
+  return { purchase, yes: await send(device, "Yes", proposal) };
+}
+
+const assertChatWorks = async (device) => assert.match((await say(device, "still there?")).text, /your 2 words/);
+
+describe("a proposal", () => {
+  test("only the asked user's Yes to the proposal runs the action, and only once", async () => {
+    await using ann = await deviceOf("ann");
+    await using ben = await deviceOf("ben");
+    const address = `group:${[ann.name, ben.name, "assistant"].sort().join()}`;
+    const sayInGroup = async (device, text) =>
+      replyTo(device, await device.send(address, withContext(text, { at: Date.now(), after: null })), /./, address);
+    const proposal = await sayInGroup(ann, "order a pizza");
+    await sayInGroup(ben, "order a yacht");
+    for (const text of ["Yes", "No"]) assert.match((await say(ben, text, proposal)).text, /not open/);
+    assert.match((await sayInGroup(ann, "Yes")).text, /press a button/);
+    await say(ann, "Yes", { ...proposal.request, address });
+    await say(ann, "Yes, if it is free", proposal);
+    await say(ann, "Yes", { ...proposal, address: ASSISTANT });
+    assert.deepEqual([...(await ordersOf(ann)), ...(await ordersOf(ben))], []);
+
+    await call("repeatNext");
+    const done = await say(ann, "Yes", proposal);
+    assert.deepEqual([done.text, done.data], ["Done: Order a pizza", [{ order: done.request.hash, status: "done" }]]);
+    assert.match((await say(ann, "Yes", proposal)).text, /not open/);
+    assert.deepEqual(await statusesOf(ann), ["done"]);
+    assert.equal(objects.log.split(`Placed the order ${done.request.hash}`).length, 2);
+  });
+
+  test("a Yes does nothing after a newer question, a No, a day, or more than 20 posts", async () => {
+    await using cem = await deviceOf("cem");
+    const replaced = await say(cem, "order tea");
+    const declined = await say(cem, "order coffee");
+    assert.equal((await call("stored", questionsOf(cem))).length, 1);
+    await say(cem, "Yes", replaced);
+    assert.match((await say(cem, "No", declined)).text, /will not/);
+    await say(cem, "Yes", declined);
+    const old = await say(cem, "order milk");
+    await call("ageQuestion", questionsOf(cem), 25 * HOUR_MS);
+    await say(cem, "Yes", old);
+    const distant = await say(cem, "order juice");
+    for (let exchanges = 0; exchanges < 10; exchanges++) await say(cem, "hm");
+    assert.match((await say(cem, "Yes", distant)).text, /^Too much has been said/);
+    assert.deepEqual(await ordersOf(cem), []);
+  });
+
+  test("a question on one device stays open when the user gets another one on a second device", async () => {
+    await using laptop = await deviceOf("eva");
+    await using phone = await deviceOf("eva");
+    const first = await say(laptop, "order a desk");
+    await say(phone, "order a lamp");
+    assert.equal((await say(laptop, "Yes", first)).text, "Done: Order a desk");
+  });
+
+  test("invalid or misleading terms are not proposed", async () => {
+    await using fay = await deviceOf("fay");
+    for (const text of ["order", "refund A-1 -5", "refund A-1 0.001", "refund ../admin 5"])
+      assert.match((await say(fay, text)).text, /missing or invalid/, text);
+    assert.match((await say(fay, "order a p\u0430zza")).text, /could be misread/);
+    assert.deepEqual(await call("stored", questionsOf(fay)), []);
+  });
 });
 
-test("a yes does nothing after a newer question, after a no, and after a day", async () => {
-  await using cem = await deviceOf("cem");
-  const replaced = await say(cem, "order tea");
-  const refused = await say(cem, "order coffee");
-  assert.equal((await call("stored", questionsOf(cem))).length, 1);
-  await say(cem, "Yes", replaced);
-  assert.match((await say(cem, "No", refused)).text, /will not/);
-  await say(cem, "Yes", refused);
-  const old = await say(cem, "order milk");
-  await call("age", questionsOf(cem), 25 * 3_600_000);
-  await say(cem, "Yes", old);
-  assert.deepEqual(await ordersOf(cem), []);
+describe("a receipt", () => {
+  test("a receipt names its user, omits the rest of the chat, and stays grey after the device is retired", async () => {
+    await using laptop = await deviceOf("gus");
+    await using phone = await deviceOf("gus");
+    await say(laptop, "my secret");
+    const { yes } = await approveRefund(laptop, 200);
+    await replyTo(laptop, yes, /^Done/);
+    await retireDevice(phone, laptop.address);
+
+    const [{ id }] = await ordersOf(phone);
+    const { verdict, headline, messages } = await reportOn(phone, { hash: id });
+    assert.equal(verdict, "open-ended");
+    assert.match(headline, /signed by assistant and gus@example\.org/);
+    assert.deepEqual(
+      messages.map(({ parts, marks }) => [parts[0].text.replace(/A-\d+/, "A"), marks.map(({ kind }) => kind)]),
+      [
+        ["Refund €20.00 for purchase A", ["left-out"]],
+        ["Yes", []],
+      ],
+    );
+  });
+
+  test("orders are listed in pages, and only their own user can read them", async () => {
+    await using hal = await deviceOf("hal");
+    for (let count = 0; count < 11; count++) await say(hal, "Yes", await say(hal, `order item ${count}`));
+    const first = await (await get(hal, "")).json();
+    const second = await (await get(hal, `?before=${first.orders.at(-1).id}`)).json();
+    assert.deepEqual(
+      [first, second].map(({ orders, hasMore }) => [orders.length, orders[0].description, hasMore]),
+      [
+        [10, "Order item 10", true],
+        [1, "Order item 0", false],
+      ],
+    );
+    const stranger = { user: "user:eve@example.org" };
+    assert.deepEqual((await (await get(stranger, `?before=${first.orders[0].id}`)).json()).orders, []);
+    assert.equal((await get(stranger, `/receipt?order=${first.orders[0].id}`)).status, 404);
+    assert.equal((await fetch(`${objects.url}/api/orders`)).status, 401);
+  });
+
+  test("the action does not run if a modified client spoils its own Yes", async () => {
+    await using ida = await deviceOf("ida");
+    const absent = `pit_${"A".repeat(43)}`;
+    const spoilers = {
+      "other-posts": (proposal) => send(ida, "Yes", proposal, { otherPosts: true }),
+      missing: (proposal) => send(ida, "Yes", proposal, { announced: [absent] }),
+      "stray-reply": (proposal) => say(ida, "hm", proposal, { replyTo: absent }).then(() => send(ida, "Yes", proposal)),
+      disguise: (proposal) => say(ida, "not \u202eyllaer").then(() => send(ida, "Yes", proposal)),
+      date: (proposal) => send(ida, "Yes", proposal, { at: Date.now() + HOUR_MS }),
+    };
+    for (const [warning, spoil] of Object.entries(spoilers)) {
+      const { purchase, proposal } = await proposeRefund(ida, 200);
+      const yes = await spoil(proposal);
+      assert.match((await replyTo(ida, yes)).text, /^Cancelled: .*Please ask again/s, warning);
+      await until(`${warning} in the log`, () => objects.log.match(`${yes.hash}, because .*: ${warning}\\n`));
+      assert.deepEqual([purchase.attempts, (await get(ida, `/receipt?order=${yes.hash}`)).status], [0, 404]);
+    }
+  });
+
+  test("the action does not run if the device was retired a moment after its Yes", async () => {
+    await using stolen = await deviceOf("jon");
+    await using phone = await deviceOf("jon");
+    const { purchase, proposal } = await proposeRefund(stolen, 200);
+    await call("hold");
+    await send(stolen, "Yes", proposal);
+    await call("whenHeld");
+    await retireDevice(phone, stolen.address);
+    await call("release");
+    await until("the cancellation", async () => (await statusesOf(phone))[0] === "cancelled");
+    assert.equal(purchase.attempts, 0);
+  });
+
+  test("a warning about the user's name does not block that user", async () => {
+    await using alice = await deviceOf("alice");
+    await using twin = await deviceOf("a1ice");
+    const address = `group:${[alice.name, twin.name, "assistant"].sort().join()}`;
+    const proposal = await replyTo(alice, await alice.send(address, "order tea"), /./, address);
+    const { text, request } = await say(alice, "Yes", proposal);
+    assert.deepEqual([text, (await reportOn(alice, request)).verdict], ["Done: Order tea", "partial"]);
+  });
 });
 
-test("a yes does nothing if its device was retired a moment ago", async () => {
-  await using stolen = await deviceOf("dana");
-  await using phone = await deviceOf("dana");
-  const proposal = await say(stolen, "order a yacht");
-  await call("hold");
-  await stolen.send(ASSISTANT, postOf("Yes", proposal));
-  await call("whenHeld");
-  await retireDevice(phone, stolen.address);
-  await call("release");
-  // Messages come one at a time, so the yes has been handled before this one.
-  await say(phone, "Hello");
-  assert.deepEqual(await ordersOf(phone), []);
+describe("an honest approval on a slow link", () => {
+  let link;
+  before(async () => (link = Object.assign(await Relay.start(objects.url), { tripMs: 150 })));
+  after(() => link.stop());
+
+  /** Sends `before`, and presses Yes as soon as the view shows the proposal, after sending `between`. */
+  async function approve(name, before, between = []) {
+    await using device = await deviceOf(name, link);
+    const view = conversation(device, ASSISTANT);
+    const shown = Promise.withResolvers();
+    view.subscribe(({ rows }) => {
+      const row = rows.find(({ text }) => text.includes("Shall I go ahead?"));
+      if (row) shown.resolve(row);
+    });
+    await view.send("hello");
+    await until("the first reply", () => view.get().rows[1]?.status === "certified");
+    for (const text of before) await view.send(text);
+    const proposal = await shown.promise;
+    for (const text of between) await view.send(text);
+    const yes = await view.send("Yes", { replyTo: proposal });
+    assert.match((await replyTo(device, yes, /^Done|done nothing/)).text, /^Done/, name);
+    assert.equal((await reportOn(device, yes)).verdict, "open-ended", name);
+  }
+
+  test("is accepted if Yes is pressed at once, after several quick messages, or after a question", async () => {
+    await Promise.all([
+      approve("quick", ["order tea"]),
+      approve("chatty", ["one", "two", "three", "order tea", "four", "five"]),
+      approve("curious", ["order tea"], ["Is delivery free?"]),
+    ]);
+  });
+
+  test("is accepted with terms in Chinese, Arabic and Persian", async () => {
+    const items = {
+      chinese: "两份宫保鸡丁，30元",
+      arabic: "2 بيتزا كبيرة بسعر 30 ريال",
+      persian: "دو کتاب\u200cچه ۲۰ برگ",
+    };
+    await Promise.all(Object.entries(items).map(([name, item]) => approve(name, [`order ${item}`])));
+  });
 });
 
-test("a question on one device stays open when the user gets another one on a second device", async () => {
-  await using laptop = await deviceOf("eva");
-  await using phone = await deviceOf("eva");
-  const first = await say(laptop, "order a desk");
-  await say(phone, "order a lamp");
-  assert.match((await say(laptop, "Yes", first)).text, /I have ordered/);
-  assert.partialDeepStrictEqual(await ordersOf(laptop), [{ item: "a desk" }]);
+describe("a failure", () => {
+  test("a 402 is reported at once, with its receipt, and is not retried", async () => {
+    await using kim = await deviceOf("kim");
+    const { purchase, yes } = await approveRefund(kim, 402);
+    assert.match((await replyTo(kim, yes)).text, /^Failed: Refund €20\.00 .*\nThe payment provider declined/);
+    await assertChatWorks(kim);
+    assert.deepEqual([purchase.attempts, (await reportOn(kim, yes)).verdict], [1, "open-ended"]);
+  });
+
+  test("a 503 is reported as a delay and retried, and after an hour the outcome is unknown", async () => {
+    await using lea = await deviceOf("lea");
+    const recovering = await approveRefund(lea, 503);
+    await replyTo(lea, recovering.yes, /taking longer/);
+    const hopeless = await approveRefund(lea, 503);
+    await replyTo(lea, hopeless.yes, /taking longer/);
+    await assertChatWorks(lea);
+
+    recovering.purchase.status = 200;
+    await call("ageOrder", hopeless.yes.hash, HOUR_MS);
+    await replyTo(lea, hopeless.yes, /^Outcome unknown/);
+    await replyTo(lea, recovering.yes, /^Done/);
+    assert.deepEqual(await statusesOf(lea), ["unknown", "done"]);
+  });
+
+  test("an API that hangs is abandoned, and the chat works meanwhile", async () => {
+    await using max = await deviceOf("max");
+    const { purchase, yes } = await approveRefund(max, undefined);
+    await until("the call", () => purchase.attempts === 1);
+    await assertChatWorks(max);
+    assert.deepEqual(await statusesOf(max), ["running"]);
+    purchase.status = 200;
+    await replyTo(max, yes, /taking longer/);
+    await call("ageOrder", yes.hash, 0);
+    await replyTo(max, yes, /^Done/);
+  });
+
+  test("the action waits for its receipt while the Registry is down, and is cancelled after an hour", async (t) => {
+    await using ned = await deviceOf("ned");
+    await assertChatWorks(ned);
+    await call("setRegistryDown", true);
+    t.after(() => call("setRegistryDown", false));
+    const waiting = await approveRefund(ned, 200);
+    const hopeless = await approveRefund(ned, 200);
+    for (const { yes } of [waiting, hopeless]) await replyTo(ned, yes, /taking longer/);
+    await assertChatWorks(ned);
+    await call("ageOrder", hopeless.yes.hash, HOUR_MS);
+    await replyTo(ned, hopeless.yes, /^Cancelled: .*could not create a receipt/s);
+    assert.equal(waiting.purchase.attempts, 0);
+
+    await call("setRegistryDown", false);
+    await call("ageOrder", waiting.yes.hash, 0);
+    await replyTo(ned, waiting.yes, /^Done/);
+    assert.deepEqual([waiting.purchase.attempts, hopeless.purchase.attempts], [1, 0]);
+  });
+
+  test("an order resumes after a SIGKILL during its action, with the same receipt", async () => {
+    await using oli = await deviceOf("oli");
+    const { purchase, yes } = await approveRefund(oli, undefined);
+    await until("the call", () => purchase.attempts === 1);
+    const { result } = await reportOn(oli, yes);
+    purchase.status = 200;
+    await objects.restart();
+    await assertChatWorks(oli);
+    await replyTo(oli, yes, /^Done/);
+    assert.equal((await reportOn(oli, yes)).result.existedBefore, result.existedBefore);
+  });
+
+  test("no order is kept if its timer cannot be set, or if the user already has three in progress", async () => {
+    await using pia = await deviceOf("pia");
+    const proposal = await say(pia, "order tea");
+    await call("fillTimers");
+    assert.match((await say(pia, "Yes", proposal)).text, /too busy/);
+    await call("clearTimers");
+    assert.deepEqual(await ordersOf(pia), []);
+
+    const pending = [];
+    for (let count = 0; count < 3; count++) pending.push(await approveRefund(pia, 503));
+    assert.match((await say(pia, "Yes", await say(pia, "order tea"))).text, /already have 3/);
+    for (const { purchase } of pending) purchase.status = 200;
+  });
+
+  test("erasing a user deletes an order in progress, which then neither runs again nor writes to the user", async () => {
+    await using rex = await deviceOf("rex");
+    const { purchase, yes } = await approveRefund(rex, undefined);
+    await until("the call", () => purchase.attempts === 1);
+    const headers = { authorization: `Bearer ${OPERATOR_TOKEN}`, "content-type": "application/json" };
+    const request = { method: "POST", headers, body: JSON.stringify({ user: rex.user, devices: [rex.address] }) };
+    const erase = async () => (await fetch(`${objects.url}/conclave/agent-operator/erase`, request)).json();
+    await until("the erasure", async () => (await erase()).isDone);
+    shop.closeAllConnections();
+    await until("the timer to end", async () => !(await call("hasTimer", yes.hash)));
+    assert.deepEqual([await ordersOf(rex), purchase.attempts], [[], 1]);
+    assert.equal(await call("hasConversation", rex.address), false);
+  });
 });

@@ -1,8 +1,20 @@
 // The starter's Worker, with the name that `AgentObjects` gives to its binding, and with methods for
-// `AgentObjects.call`. assistant_template.test.mjs runs a copy of this file on the assistant template.
-import worker, { Assistant as RealAssistant } from "../../apps/cli/init/templates/chat/worker/index.ts";
+// `AgentObjects.call`. support/template_worker.mjs runs a copy of this file on either template.
+import worker, {
+  Assistant as RealAssistant,
+  ConclaveRegistry as RealRegistry,
+} from "../../apps/cli/init/templates/chat/worker/index.ts";
 
 export * from "../../apps/cli/init/templates/chat/worker/index.ts";
+
+let isRegistryDown = false;
+
+export class ConclaveRegistry extends RealRegistry {
+  call(...args) {
+    if (isRegistryDown) throw new Error("the Registry is down");
+    return super.call(...args);
+  }
+}
 
 export class Assistant extends RealAssistant {
   #repeats = false;
@@ -55,7 +67,36 @@ export class Assistant extends RealAssistant {
     return Array.from(this.ctx.storage.kv.list({ prefix }), ([, value]) => value);
   }
 
-  age(prefix, ms) {
+  setRegistryDown(isDown) {
+    isRegistryDown = isDown;
+  }
+
+  /** Moves an order's approval into the past, and fires its timer now. */
+  ageOrder(id, ms) {
+    this.ctx.storage.sql.exec("UPDATE orders SET approvedAt = approvedAt - ? WHERE id = ?", ms, id);
+    return this.setTimer(`order:${id}`, Date.now());
+  }
+
+  /** Sets timers until the agent has as many as it can. */
+  async fillTimers() {
+    for (let count = 0; count < 1_000; count++) await this.setTimer(`filler:${count}`, 9e12).catch(() => {});
+  }
+
+  clearTimers() {
+    for (let count = 0; count < 1_000; count++) this.deleteTimer(`filler:${count}`);
+  }
+
+  hasTimer(id) {
+    return (
+      this.ctx.storage.sql.exec('SELECT 1 FROM "conclave.timers" WHERE name = ?', `order:${id}`).toArray().length > 0
+    );
+  }
+
+  hasConversation(address) {
+    return this.use(async (endpoint) => (await endpoint.conversations()).some((one) => one.address === address));
+  }
+
+  ageQuestion(prefix, ms) {
     const [[key, question]] = this.ctx.storage.kv.list({ prefix });
     this.ctx.storage.kv.put(key, { ...question, expiresAt: question.expiresAt - ms });
   }

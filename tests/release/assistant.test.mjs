@@ -9,10 +9,13 @@ import { launch } from "../support/browser.mjs";
 import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
 import { Relay } from "../support/relay.mjs";
 import { UserMachine, finished, pressCtrlC, serving } from "../support/release.mjs";
+import { sampleWith } from "../support/samples.mjs";
 import { ScriptedModel } from "../support/scripted_model.mjs";
 import { StarterApp } from "../support/starter_app.mjs";
+import { withRefund } from "../support/template_worker.mjs";
 
 const DAY_MS = 86_400_000;
+const PHONE = { viewport: { width: 390, height: 664 }, isMobile: true, hasTouch: true };
 
 const MARKDOWN = `Use **bold** and [your bank](https://evil.example/login), but not [this](javascript:alert(1)).
 Pay &#x202E;001 at <https://bank.example@evil.test/> or https://plain.example/path
@@ -51,13 +54,19 @@ describe("the assistant template", () => {
   async function propose(item) {
     await send(dana, `I want ${item}`);
     (await model.next(item)).callTool("propose_order", { item }).end();
-    const card = dana.locator(".proposal", { hasText: item });
+    const card = dana.locator(".conclave-post", { hasText: `Order ${item}` }).locator(".proposal");
     await card.locator("button:enabled").first().waitFor();
     return card;
   }
 
   before(async () => {
     await user.initStarter("assistant");
+    // The guide's shop, on a free port that it prints.
+    const listening =
+      '.listen(0, "127.0.0.1", function () { console.log(`Ready on http://127.0.0.1:${this.address().port}`); })';
+    user.write("shop.mjs", sampleWith("docs/ask.md", "createServer").replace(/\.listen\(.*\)/, listening));
+    const shop = await serving(user.shell("node shop.mjs"));
+    user.write("worker/actions.ts", withRefund(user.read("worker/actions.ts"), shop));
     browser = await launch();
     await start();
   });
@@ -139,7 +148,33 @@ describe("the assistant template", () => {
     await old.getByText("Replaced by a newer question").waitFor();
     assert.equal(await old.getByRole("button").count(), 0);
     await latest.getByRole("button", { name: "Yes" }).click();
-    await showsCertified(dana, "I have ordered it");
+    await showsCertified(dana, "Done: Order a salad");
+  });
+
+  test("the guide's refund ends in a receipt that a new device saves and an outsider checks on a phone", async () => {
+    await send(dana, "My money back, please");
+    (await model.next("money back")).callTool("propose_refund", { purchase: "A-1001", euros: 20 }).end();
+    await dana.locator(".proposal button:enabled", { hasText: "Yes" }).click();
+    await showsCertified(dana, "Done: Refund €20.00");
+    assert.equal(await dana.locator(".outcome").last().getByRole("link", { name: "Save receipt" }).count(), 1);
+    await assertAccessibleInBothThemes(dana);
+
+    const phone = await app.signIn(await app.newDevice(PHONE));
+    const order = phone
+      .getByRole("region", { name: "Your orders" })
+      .getByRole("listitem")
+      .filter({ hasText: "Refund" });
+    const [download] = await Promise.all([phone.waitForEvent("download"), order.getByRole("link").click()]);
+    const file = user.file(download.suggestedFilename());
+    await download.saveAs(file);
+    await phone.context().close();
+
+    const report = await app.check(await app.newDevice(PHONE), [file]);
+    assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "open-ended");
+    assert.match(await report.getByTestId("verdict").innerText(), /signed by assistant and dana@example\.org/);
+    const { y, height } = await report.getByText("Refund €20.00 for purchase A-1001").first().boundingBox();
+    assert.ok(y + height <= PHONE.viewport.height, `the terms end at ${y + height} px`);
+    await report.context().close();
   });
 
   test("New chat empties the prompt, and the export of it all is green", async () => {

@@ -141,11 +141,11 @@ describe("the quick start", () => {
 
   test("the assistant asks with a card, and a double click on it sends one yes", async () => {
     await send(dana, "order a pizza");
-    await lineOf(dana, "Shall I go ahead? Order a pizza").waitFor();
+    await lineOf(dana, "Order a pizza Shall I go ahead?").waitFor();
     await dana.locator(".proposal button:enabled").first().waitFor();
     await assertAccessibleInBothThemes(dana);
     await dana.getByRole("button", { name: "Yes", exact: true }).dblclick();
-    await showsCertified(dana, "I have ordered it");
+    await showsCertified(dana, "Done: Order a pizza");
     await showsCertified(dana, "Answered: Yes");
     assert.equal(await dana.locator(".conclave-post[data-mine]", { hasText: "Yes" }).count(), 1);
     assert.equal(await dana.locator(".conclave-post[data-mine]").last().locator("[data-mark]").count(), 0);

@@ -17,6 +17,7 @@ import { CLOUDFLARE, Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { root } from "./project.mjs";
 
+const WASM = "conclave_web_client_bg.wasm";
 const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
 
 /**
@@ -68,6 +69,7 @@ export class AgentObjects {
       external: ["cloudflare:workers"],
       alias: {
         ...Object.fromEntries(ENTRY_POINTS),
+        [`@conclave/client/${WASM}`]: path.join(root, "target/client-package/dist", WASM),
         "conclave/worker": path.join(root, "apps/cli/worker/index.js"),
         "#backend": path.join(root, "target/worker/entry.js"),
         "#verify-page": "data:text/javascript,export default ''",

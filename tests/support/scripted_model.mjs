@@ -8,6 +8,7 @@ import { until } from "./until.mjs";
 /** One request for an answer. It stays open until the test ends it, or the client does. */
 class Call {
   #response;
+  #toolCalls = 0;
   isOpen = true;
 
   /** @param {http.IncomingMessage} request @param {http.ServerResponse} response @param {any} body */
@@ -33,7 +34,10 @@ class Call {
 
   /** Streams a tool call. @param {string} name @param {unknown} input */
   callTool(name, input) {
-    return this.#send({ tool_calls: [{ index: 0, id: "call", function: { name, arguments: JSON.stringify(input) } }] });
+    const index = this.#toolCalls++;
+    return this.#send({
+      tool_calls: [{ index, id: `call${index}`, function: { name, arguments: JSON.stringify(input) } }],
+    });
   }
 
   /** Completes the answer. */

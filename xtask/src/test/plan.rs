@@ -39,6 +39,7 @@ const WAITING: &[&str] = &[
     "agents/object_wakes",
     "agents/retention",
     "agents/serve",
+    "agents/starter_assistant",
     "agents/stored",
     "agents/users",
     "browser/service_worker",

@@ -9,7 +9,7 @@ import { Action } from "./parts.tsx";
 
 /**
  * Renders the assistant's text-only posts as Markdown. Other authors' posts stay unformatted, because Markdown could
- * hide part of the text that they signed. The text above an order proposal needs no formatting.
+ * hide part of the text that they signed. A card's text stays unformatted too, because it states the terms.
  */
 function renderText({ text, row }: PostText) {
   return row.from === ASSISTANT && row.parts.length === 1 && <Markdown text={text} />;

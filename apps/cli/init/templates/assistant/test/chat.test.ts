@@ -29,9 +29,9 @@ test("the model proposes an order, and the user's yes places it", { timeout: 120
   const replies = dana.messages();
   await dana.send(assistant, "I am hungry");
   const { hash, content } = (await replies.next()).value!.message;
-  assert.deepEqual(readContent(content).data, [{ order: "a pizza", for: dana.user }]);
+  assert.deepEqual(readContent(content).data, [{ action: "order", terms: { item: "a pizza" } }]);
 
   // Send the same post as the proposal card's Yes button.
   await dana.send(assistant, withContext("Yes", { at: await dana.checkedNow(), after: hash, replyTo: hash }));
-  assert.match(contentText((await replies.next()).value!.message.content), /I have ordered it/);
+  assert.match(contentText((await replies.next()).value!.message.content), /^Done: Order a pizza/);
 });

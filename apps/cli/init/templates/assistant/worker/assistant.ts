@@ -1,13 +1,15 @@
 // The app's own agent, with a language model. It lives in a Durable Object, and sleeps until somebody writes to it.
 
 import type { Endpoint, Message, UserAddress } from "@conclave/client";
-import type { MessageContext, Reply } from "@conclave/client/app";
-import { AgentObject } from "@conclave/client/cloudflare";
+import { AgentObject, type MessageContext, type Reply, type TimerContext } from "@conclave/client/cloudflare";
 import { Draft } from "./draft.ts";
 import { configuredModel, generate, isRejection, isTemporary, mayRefusePictures, type Model } from "./model.ts";
-import { Orders, readChoice } from "./orders.ts";
+import { readChoice } from "./order_posts.ts";
+import { OrderStore } from "./order_store.ts";
+import { Orders } from "./orders.ts";
 import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
 import { isNewChat, readAround, readTurns, REJECTED, supersedes, toMessages, type Turn } from "./prompt.ts";
+import { Proposals } from "./proposals.ts";
 
 /**
  * The time limit for one answer. It is below the five-minute timeout of `onMessage`, so that a slow model's partial
@@ -18,8 +20,16 @@ const ANSWER_MS_MAX = 240_000;
 /** How long a message is retried while the model is unreachable. */
 const OUTAGE_MS_MAX = 3_600_000;
 
+/** The remark on a proposal for which the model made more than one tool call. */
+const ONLY_ONE = "I can propose only one thing at a time, so please ask for the rest afterwards.";
+
 export class Assistant extends AgentObject<Env> {
-  readonly #orders = new Orders(this.ctx.storage.kv);
+  readonly #proposals = new Proposals(this.ctx.storage.kv);
+  readonly #store = new OrderStore(this.ctx.storage.sql);
+  readonly #orders = new Orders(this.#proposals, this.#store, {
+    setTimer: (name, at) => this.setTimer(name, at),
+    onError: (error) => this.onError(error),
+  });
   readonly #pictures = new PictureLoader((error) => this.onError(error));
   /** The answers in progress, keyed by the hash of the post that they reply to. */
   readonly #drafts = new Map<string, Draft>();
@@ -35,7 +45,7 @@ export class Assistant extends AgentObject<Env> {
   protected onMessage(message: Message, context: MessageContext) {
     // Orders are placed or declined by code, never by the model.
     const choice = readChoice(message);
-    if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, message, choice));
+    if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, context.from, message, choice));
 
     if (isNewChat(message)) return "This is a new chat. I will ignore the messages above.";
     const model = configuredModel(this.env);
@@ -43,9 +53,22 @@ export class Assistant extends AgentObject<Env> {
     return this.use((endpoint) => this.#answer(endpoint, model, message, context));
   }
 
+  protected onTimer(name: string, context: TimerContext) {
+    return this.#orders.onTimer(name, context);
+  }
+
   /** Called by `conclave operate erase-user`. */
   protected onErase(user: UserAddress) {
-    this.#orders.erase(user);
+    this.#proposals.erase(user);
+    this.#store.erase(user);
+  }
+
+  listOrders(user: UserAddress, before: string | null) {
+    return this.#store.list(user, before);
+  }
+
+  readReceipt(user: UserAddress, id: string) {
+    return this.#store.receipt(user, id);
   }
 
   /**
@@ -76,9 +99,11 @@ export class Assistant extends AgentObject<Env> {
     try {
       const { before, later } = await readAround(endpoint, message);
       if (later.some(supersedes)) return undefined;
-      const item = await this.#write(endpoint, model, await readTurns(endpoint, before, message), draft);
-      // A proposal is posted without the model's text, so the user's "Yes" covers only what the card shows.
-      return item !== undefined && !draft.ending ? this.#orders.propose(from, item, message) : replyOf(draft);
+      const calls = await this.#write(endpoint, model, await readTurns(endpoint, before, message), draft);
+      const proposal = calls.find(Boolean);
+      if (!proposal || draft.ending) return replyOf(draft);
+      // A proposal is posted without the model's text, so the user's "Yes" covers only the action's terms.
+      return this.#proposals.open(from, proposal, message, calls.length > 1 ? ONLY_ONE : undefined);
     } catch (error) {
       return draft.ending ? replyOf(draft) : await this.#apologiseOrRetry(endpoint, message, error);
     } finally {
@@ -89,15 +114,15 @@ export class Assistant extends AgentObject<Env> {
   }
 
   /**
-   * Has the model write into `draft`, passing it the attached pictures if it accepts them. Resolves with the item that
-   * it proposes to order, if any.
+   * Has the model write into `draft`, passing it the attached pictures if it accepts them. Resolves with its tool
+   * calls.
    */
   async #write(endpoint: Endpoint, model: Model, turns: Turn[], draft: Draft) {
     const ask = async (pictures: Pictures, maxRetries?: number) => {
-      const item = await generate(model, toMessages(turns, pictures), draft, maxRetries);
+      const calls = await generate(model, toMessages(turns, pictures), draft, maxRetries);
       const isLeftOut = turns.at(-1)?.files.some((file) => isPicture(file) && !pictures.has(file));
       if (isLeftOut) draft.appendNote("The model could not see an attached picture.");
-      return item;
+      return calls;
     };
     const files = turns.flatMap((turn) => turn.files);
     return this.#pictures.load(endpoint, files, draft.signal, (pictures) => {

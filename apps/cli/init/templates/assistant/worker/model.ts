@@ -1,7 +1,7 @@
 // Calls the language model, with the AI SDK (https://ai-sdk.dev). To use another provider, change `configuredModel`.
 
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
-import { markHidden } from "@conclave/client";
+import type { JsonValue } from "@conclave/client";
 import {
   AISDKError,
   APICallError,
@@ -12,31 +12,31 @@ import {
   tool,
   wrapLanguageModel,
 } from "ai";
-import { z } from "zod";
+import { ACTIONS } from "./actions.ts";
 import type { Draft } from "./draft.ts";
+import type { Proposal } from "./order_posts.ts";
 import { ReasoningFilter } from "./reasoning.ts";
 import { byteLength } from "./utf8.ts";
 
 const INSTRUCTIONS = `You are a helpful assistant in a chat app. Answer briefly. You can use Markdown.
-If the user wants to order something, call propose_order. The app then asks the user to confirm with a button.
-You cannot place orders yourself, so never say that you have.`;
+If the user asks for something that a tool offers, call that tool. The app then asks the user to confirm with a button.
+You cannot carry out or cancel anything yourself, so never say that you have. A typed "yes" confirms nothing.`;
+
+const TOOL_PREFIX = "propose_";
+
+/** Returns the name of the tool that proposes an action. */
+export const toolNameOf = (action: string) => TOOL_PREFIX + action;
 
 /**
- * Returns whether the text is a single line without hidden characters. If the name of an item to order contains other
- * misleading characters, the chat shows a warning instead of the proposal card.
+ * The tools offered to the model, one for each action. None has an `execute` function, so a call is only a suggestion,
+ * which worker/assistant.ts turns into a proposal card.
  */
-const isPlainLine = (text: string) => !/[\r\n]/.test(text) && markHidden(text) === text;
-
-/**
- * The tools offered to the model. None has an `execute` function, so a call is only a suggestion, which
- * worker/assistant.ts turns into a proposal card.
- */
-const TOOLS = {
-  propose_order: tool({
-    description: "Asks the user to confirm an order. Nothing is ordered until the user does.",
-    inputSchema: z.object({ item: z.string().trim().min(1).max(100).refine(isPlainLine).describe("What to order") }),
-  }),
-};
+const TOOLS = Object.fromEntries(
+  Object.entries(ACTIONS).map(([action, { purpose, terms }]) => [
+    toolNameOf(action),
+    tool({ description: `${purpose} Nothing happens until the user confirms.`, inputSchema: terms }),
+  ]),
+);
 
 export type Model = ReturnType<typeof wrapLanguageModel>;
 
@@ -58,7 +58,10 @@ export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): 
   return createOpenAICompatible({ name: "model", baseURL: MODEL_URL, apiKey: MODEL_API_KEY })(MODEL_NAME);
 }
 
-/** Streams the model's text into `draft`. Resolves with the item that the model proposes to order, if there is one. */
+/**
+ * Streams the model's text into `draft`. Resolves with one entry per tool call: its proposal, or `undefined` if the call
+ * is invalid.
+ */
 export async function generate(model: Model, messages: ModelMessage[], draft: Draft, maxRetries = 2) {
   const { stream } = streamText({
     model: wrapLanguageModel({ model, middleware: streamInto(draft) }),
@@ -70,17 +73,21 @@ export async function generate(model: Model, messages: ModelMessage[], draft: Dr
     // The loop below throws the error. The default handler would log it with the whole prompt.
     onError: () => {},
   });
-  let item: string | undefined;
+  const calls: (Proposal | undefined)[] = [];
   let ending = "";
   for await (const part of stream) {
     if (part.type === "error") throw RetryError.isInstance(part.error) ? part.error.lastError : part.error;
     // The SDK marks a call as `dynamic` if it names an unknown tool or does not match the schema.
-    if (part.type === "tool-call" && !part.dynamic) item ??= part.input.item;
+    if (part.type === "tool-call") calls.push(part.dynamic ? undefined : proposalOf(part));
     if (part.type === "finish")
       ending = part.finishReason === "other" ? (part.rawFinishReason ?? "") : part.finishReason;
   }
   if (!NORMAL_ENDINGS.includes(ending) || draft.isTruncated) draft.end("cut-off");
-  return item;
+  return calls;
+}
+
+function proposalOf({ toolName, input }: { toolName: string; input: unknown }): Proposal {
+  return { action: toolName.slice(TOOL_PREFIX.length), terms: input as JsonValue };
 }
 
 /**

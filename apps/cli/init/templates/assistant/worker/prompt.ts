@@ -1,6 +1,7 @@
 // Turns a conversation's recent posts into the messages that the model reads. Start at `readTurns`.
 
 import {
+  type Address,
   contentText,
   type Endpoint,
   type FilePart,
@@ -10,7 +11,8 @@ import {
   readFiles,
 } from "@conclave/client";
 import type { ModelMessage } from "ai";
-import { proposedItem, readChoice } from "./orders.ts";
+import { toolNameOf } from "./model.ts";
+import { type Proposal, readChoice, readProposal } from "./order_posts.ts";
 import type { Pictures } from "./pictures.ts";
 import { byteLength, truncate } from "./utf8.ts";
 
@@ -24,12 +26,18 @@ const HISTORY_MAX = { posts: 30, bytes: 10_000, bytesPerPost: 4_000 };
 /** The reply sent when the provider rejects a prompt. */
 export const REJECTED = 'Sorry, the model did not accept that request. Please rephrase it, or press "New chat".';
 
+const UNANSWERED =
+  "The app showed the user a card with the buttons Yes and No. The user has not pressed one, so nothing has happened.";
+
+/** The text that follows a tool's result, because some models reject a user's message directly after one. */
+const AFTER_RESULT = "To confirm something, press a button on its card.";
+
 /** One exchange: the posts that the agent answered together, and its reply. The last turn has no reply yet. */
 export interface Turn {
   text: string;
   files: FilePart[];
-  /** The agent's reply. `item` is set if the reply proposes an order. */
-  reply?: { text: string; item: string | undefined };
+  /** The agent's reply. If it is a `proposal`, then `text` says what has become of that proposal. */
+  reply?: { text: string; proposal?: Proposal };
 }
 
 /** Returns whether this is the post that the page's "New chat" button sends. */
@@ -61,12 +69,16 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
   const turns: Turn[] = [];
   let posts: Post[] = [];
   for (const post of before.slice(before.findLastIndex(isNewChat) + 1)) {
-    if (post.author === endpoint.address) continue;
+    // A pressed button and its outcome appear only in a tool's result. If they appeared as the user's and the model's
+    // own words, the model would answer a typed "Yes" by claiming to have acted.
+    if (post.author === endpoint.address || readChoice(post)) continue;
     posts.push(post);
     // Unlike the history, `findSent` also finds replies that are not yet certified.
     const sent = await endpoint.findSent(message.address, post.hash);
     if (!sent) continue;
-    const reply = { text: shorten(readContent(sent.content).text), item: proposedItem(sent) };
+    const proposal = readProposal(sent);
+    const text = proposal ? await readResult(endpoint, message.address, before, post) : readContent(sent.content).text;
+    const reply = { text: shorten(text), proposal };
     // Leave out turns that the provider rejected, or it would reject every later prompt too.
     if (reply.text !== REJECTED) turns.push({ ...turnOf(posts, message), reply });
     posts = [];
@@ -74,9 +86,29 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
   // The posts that are still unanswered count as history too, and take priority because they are the newest.
   const budget = new HistoryBudget();
   const unanswered = budget.takeNewest(posts, (post) => turnOf([post], message).text);
-  const answered = budget.takeNewest(turns, ({ text, reply }) => text + (reply?.text ?? ""));
+  const answered = budget.takeNewest(turns, ({ text, reply }) => text + (reply?.text ?? "") + termsOf(reply));
   return [...answered, turnOf([...unanswered, message], message)];
 }
+
+/** Describes the buttons that were pressed on the proposal that answers `request`, and what the app did about them. */
+async function readResult(endpoint: Endpoint, address: Address, posts: Post[], request: Post): Promise<string> {
+  const proposal = posts.find(
+    ({ author, content }) => author === endpoint.address && readContent(content).context?.replyTo === request.hash,
+  );
+  const sentences: string[] = [];
+  for (const post of posts) {
+    const choice = readChoice(post);
+    if (!choice || choice.replyTo !== proposal?.hash) continue;
+    const outcome = await endpoint.findSent(address, post.hash);
+    sentences.push(
+      choice.isYes ? "The user pressed Yes, which is final." : "The user pressed No.",
+      outcome ? `The app reported: ${readContent(outcome.content).text}` : "The app is still working on it.",
+    );
+  }
+  return sentences.join(" ") || UNANSWERED;
+}
+
+const termsOf = (reply: Turn["reply"]) => (reply?.proposal ? JSON.stringify(reply.proposal) : "");
 
 function turnOf(posts: Post[], message: Message): Turn {
   // `contentText` marks hidden characters, and describes each file in a sentence.
@@ -124,13 +156,12 @@ function userMessage({ text, files }: Turn, pictures: Pictures): ModelMessage {
  */
 function replyMessages({ reply }: Turn, index: number): ModelMessage[] {
   if (!reply) return [];
-  const text: ModelMessage = { role: "assistant", content: reply.text };
-  if (reply.item === undefined) return [text];
-  const call = { toolName: "propose_order", toolCallId: `call${String(index).padStart(5, "0")}` };
-  const output = { type: "text" as const, value: "The app has asked the user to confirm." };
+  const { text, proposal } = reply;
+  if (!proposal) return [{ role: "assistant", content: text }];
+  const call = { toolName: toolNameOf(proposal.action), toolCallId: `call${String(index).padStart(5, "0")}` };
   return [
-    { role: "assistant", content: [{ type: "tool-call", ...call, input: { item: reply.item } }] },
-    { role: "tool", content: [{ type: "tool-result", ...call, output }] },
-    text,
+    { role: "assistant", content: [{ type: "tool-call", ...call, input: proposal.terms }] },
+    { role: "tool", content: [{ type: "tool-result", ...call, output: { type: "text", value: text } }] },
+    { role: "assistant", content: AFTER_RESULT },
   ];
 }

@@ -3,6 +3,7 @@ import { describeData } from "./cards.tsx";
 import { Conversation } from "./Conversation.tsx";
 import { Devices } from "./Devices.tsx";
 import { NewConversation } from "./NewConversation.tsx";
+import { Orders } from "./Orders.tsx";
 import { Page } from "./Page.tsx";
 
 /** The conversation list and the open conversation. Narrow screens show only one at a time: see style.css. */
@@ -16,6 +17,7 @@ export function App({ user }: { user: string }) {
           <OtherDevices />
           <NewConversation />
           <ConversationList selected={address} onSelect={select} describeData={describeData} />
+          <Orders />
           <Devices />
         </aside>
         <div className="conversation">

@@ -1,56 +1,46 @@
-// Renders the assistant's order proposals, which worker/orders.ts sends as data parts.
+// Renders the data parts of the assistant's proposals and outcomes as cards. A card never repeats the terms: the chat
+// shows them as the post's signed text, so the two cannot disagree.
 
-import { readContent } from "@conclave/client";
 import type { Row } from "@conclave/client/app";
-import {
-  type DataCard,
-  useConnection,
-  useConversation,
-  useEndpoint,
-  useSelectedConversation,
-} from "@conclave/client/react";
+import { type DataCard, useConversation, useEndpoint, useSelectedConversation } from "@conclave/client/react";
 import { useEffect, useState } from "react";
+import { hasReceipt, OPEN_MS, type Outcome, parseOutcome, parseProposal, readProposal } from "../worker/order_posts.ts";
+import { ReceiptLink, StatusBadge } from "./order_parts.tsx";
 
 export const ASSISTANT = "agent:assistant";
 
-/** How long a proposal stays open for an answer. Must match worker/orders.ts. */
-const OPEN_MS = 86_400_000;
-
-/**
- * Parses an order proposal, or returns `undefined`. Anyone can send arbitrary data, so this accepts only data from the
- * assistant, and only if the card would display every field.
- */
-function readProposal(data: unknown, from: string) {
-  if (from !== ASSISTANT) return undefined;
-  const { order: item, for: user, ...others } = Object(data);
-  const isExact = typeof item === "string" && typeof user === "string" && Object.keys(others).length === 0;
-  return isExact ? { item, user } : undefined;
-}
-
+/** Returns the words that stand for a card in the conversation list and in quotations, after the post's text. */
 export function describeData(data: unknown, from: string) {
-  const proposal = readProposal(data, from);
-  return proposal && `Order ${proposal.item}`;
+  if (from !== ASSISTANT) return undefined;
+  if (parseProposal(data)) return "(Yes or No)";
+  const outcome = parseOutcome(data);
+  return outcome && (hasReceipt(outcome.status) ? "(with receipt)" : "(no receipt)");
 }
 
 export function renderData(card: DataCard) {
-  const proposal = readProposal(card.data, card.row.from);
-  return proposal && <Proposal {...proposal} {...card} />;
+  // Anyone can send the same data, so only the assistant's is rendered as a card.
+  if (card.row.from !== ASSISTANT) return undefined;
+  if (parseProposal(card.data)) return <ProposalCard {...card} />;
+  const outcome = parseOutcome(card.data);
+  return outcome && <OutcomeCard outcome={outcome} row={card.row} />;
 }
 
-function Proposal({ item, user, row, replies, canReply, reply }: { item: string; user: string } & DataCard) {
-  const isAsked = useConnection().user === user;
-  const answer = replies.find(({ from }) => from === user);
-  const state = useProposalState(row, user);
+/** Returns the post that a row replies to. The assistant's cards are meant for the author of that post. */
+const quotedBy = ({ quotation }: Row) => (typeof quotation === "object" ? quotation : undefined);
+
+function ProposalCard({ row, replies, canReply, reply }: DataCard) {
+  const asked = quotedBy(row)?.author;
+  const isAsked = useEndpoint()?.address === asked;
+  const answer = replies.find(({ author }) => author === asked);
+  const state = useProposalState(row, answer);
   return (
     <div className="proposal">
-      <h3>
-        Order <bdi>{item}</bdi>
-      </h3>
-      <p className="quiet">For {user.replace("user:", "")}</p>
       {answer && <p>Answered: {answer.text}</p>}
-      {!answer && state === "replaced" && <p>Replaced by a newer question</p>}
-      {!answer && state === "expired" && <p>Expired</p>}
-      {!answer && state === "open" && isAsked && (
+      {state === "working" && <p className="quiet">Waiting for the assistant…</p>}
+      {state === "replaced" && <p>Replaced by a newer question</p>}
+      {state === "expired" && <p>Expired</p>}
+      {state === "open" && !isAsked && <p>Waiting for an answer</p>}
+      {state === "open" && isAsked && (
         <fieldset disabled={!canReply}>
           <button className="primary" onClick={() => reply("Yes")}>
             Yes
@@ -62,21 +52,33 @@ function Proposal({ item, user, row, replies, canReply, reply }: { item: string;
   );
 }
 
-/**
- * Returns the state of a proposal. It stays open for a day, or until the assistant makes another proposal to the same
- * user.
- */
-function useProposalState(proposal: Row, user: string) {
-  const { rows, isLoading } = useConversation(useSelectedConversation().address);
-  const hasExpired = useHasPassed((proposal.at ?? 0) + OPEN_MS);
-  if (isLoading) return "loading";
-  if (rows.findLast((row) => isProposalFor(row, user))?.hash !== proposal.hash) return "replaced";
-  return hasExpired ? "expired" : "open";
+function OutcomeCard({ outcome: { order, status }, row }: { outcome: Outcome; row: Row }) {
+  const isMine = useEndpoint()?.address === quotedBy(row)?.author;
+  return (
+    <div className="outcome row">
+      <StatusBadge status={status} />
+      {isMine && <ReceiptLink id={order} status={status} />}
+    </div>
+  );
 }
 
-function isProposalFor(row: Row, user: string) {
-  // oxlint-disable-next-line conclave/no-raw-content -- The data is only compared here, and not shown.
-  return readContent(row.content).data.some((data) => readProposal(data, row.from)?.user === user);
+/**
+ * Returns the state of a proposal. It stays open for a day, or until the assistant makes another proposal to the same
+ * member. Once answered, it is `working` until the assistant has replied to the answer.
+ */
+function useProposalState(proposal: Row, answer: Row | undefined) {
+  const { rows, isLoading, hasNewer, isEnded } = useConversation(useSelectedConversation().address);
+  const hasExpired = useHasPassed((proposal.at ?? 0) + OPEN_MS);
+  if (isLoading) return "loading";
+  const fromAssistant = rows.filter(({ from }) => from === ASSISTANT);
+  if (answer) {
+    const hasReply = hasNewer || fromAssistant.some((row) => quotedBy(row)?.hash === answer.hash);
+    return hasReply || isEnded || answer.text !== "Yes" ? "answered" : "working";
+  }
+  const asked = quotedBy(proposal)?.author;
+  const latest = fromAssistant.findLast((row) => quotedBy(row)?.author === asked && readProposal(row));
+  if (latest?.hash !== proposal.hash) return "replaced";
+  return hasExpired ? "expired" : "open";
 }
 
 /** Returns whether `time` has passed on the backend's clock, and re-renders the component when it does. */

@@ -1,23 +1,36 @@
 // The app's own agent. It lives in a Durable Object, and sleeps until somebody writes to it.
 
 import { contentText, type Message, type UserAddress } from "@conclave/client";
-import type { MessageContext } from "@conclave/client/app";
-import { AgentObject } from "@conclave/client/cloudflare";
-import { Orders, readChoice } from "./orders.ts";
+import { AgentObject, type MessageContext, type TimerContext } from "@conclave/client/cloudflare";
+import { ACTIONS } from "./actions.ts";
+import { type Proposal, readChoice } from "./order_posts.ts";
+import { OrderStore } from "./order_store.ts";
+import { Orders } from "./orders.ts";
+import { Proposals } from "./proposals.ts";
 
 export class Assistant extends AgentObject<Env> {
-  readonly #orders = new Orders(this.ctx.storage.kv);
+  readonly #proposals = new Proposals(this.ctx.storage.kv);
+  readonly #store = new OrderStore(this.ctx.storage.sql);
+  readonly #orders = new Orders(this.#proposals, this.#store, {
+    setTimer: (name, at) => this.setTimer(name, at),
+    onError: (error) => this.onError(error),
+  });
+
+  protected options() {
+    // An order's timer occupies one slot, so with the default of 1 a slow action would hold up every chat.
+    return { concurrency: 2 };
+  }
 
   /**
    * Receives each post once it is certified, and returns the reply. For a language model, see `--template assistant`.
    */
   protected onMessage(message: Message, { from }: MessageContext) {
     const choice = readChoice(message);
-    if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, message, choice));
+    if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, from, message, choice));
 
     const text = contentText(message.content);
-    const item = /^order (.{1,100})$/i.exec(text)?.[1];
-    if (item) return this.#orders.propose(from, item, message);
+    const proposal = parseCommand(text);
+    if (proposal) return this.#proposals.open(from, proposal, message);
     // A typed "yes" or "no" does not identify a proposal, so it cannot answer one.
     if (/^(yes|no)\b/i.test(text)) return "A typed reply does not count. To answer, press a button on the card.";
 
@@ -25,8 +38,31 @@ export class Assistant extends AgentObject<Env> {
     return `We have both signed and stored your ${words === 1 ? "word" : `${words} words`}. Try "order a pizza".`;
   }
 
+  protected onTimer(name: string, context: TimerContext) {
+    return this.#orders.onTimer(name, context);
+  }
+
   /** Called by `conclave operate erase-user`. */
   protected onErase(user: UserAddress) {
-    this.#orders.erase(user);
+    this.#proposals.erase(user);
+    this.#store.erase(user);
   }
+
+  listOrders(user: UserAddress, before: string | null) {
+    return this.#store.list(user, before);
+  }
+
+  readReceipt(user: UserAddress, id: string) {
+    return this.#store.receipt(user, id);
+  }
+}
+
+/** Parses an action's name followed by one word per term, such as "order a pizza". The last term takes all the rest. */
+function parseCommand(text: string): Proposal | undefined {
+  const [first, ...words] = text.trim().split(/\s+/);
+  const action = first.toLowerCase();
+  if (!Object.hasOwn(ACTIONS, action)) return undefined;
+  const names = Object.keys(ACTIONS[action].terms.shape);
+  const valueAt = (index: number) => words.slice(index, index < names.length - 1 ? index + 1 : undefined).join(" ");
+  return { action, terms: Object.fromEntries(names.map((name, index) => [name, valueAt(index)])) };
 }

@@ -8,3 +8,8 @@ declare namespace Cloudflare {
 }
 
 type Env = Cloudflare.Env;
+
+declare module "*.wasm" {
+  const module: WebAssembly.Module;
+  export default module;
+}

@@ -4,6 +4,7 @@ import { agentWithSecret, routeOperator } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
 import { routeAssistant } from "./assistant_routes.ts";
 import { authenticate, routeLogin } from "./login.ts";
+import { routeOrders } from "./order_routes.ts";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 export { Assistant } from "./assistant.ts";
@@ -26,10 +27,11 @@ async function routeApp(request: Request, env: Env): Promise<Response> {
   // (CSRF).
   if ((request.headers.get("origin") ?? origin) !== origin) return new Response(null, { status: 403 });
 
-  if (pathname.startsWith("/api/assistant")) {
+  const isForOrders = pathname.startsWith("/api/orders");
+  if (isForOrders || pathname.startsWith("/api/assistant")) {
     const login = await authenticate(request);
     if (login === null) return new Response(null, { status: 401 });
-    return routeAssistant(request, env, `user:${login.user}`);
+    return (isForOrders ? routeOrders : routeAssistant)(request, env, `user:${login.user}`);
   }
   return (await routeLogin(request)) ?? new Response(null, { status: 404 });
 }

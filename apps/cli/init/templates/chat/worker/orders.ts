@@ -1,110 +1,151 @@
-// Asks a user to approve an order, and places it exactly once when that user's "Yes" is certified. src/cards.tsx
-// renders the proposal. Replace the order with whatever your agent should do.
+// Turns a user's "Yes" into an order, and carries it out: store the "Yes", create the receipt, run the action, and post
+// the outcome. Everything after the first step runs in a timer, so that no outage can hold up the chat.
 
-import { contentText, type Endpoint, type Message, type Post, readContent } from "@conclave/client";
-import { judgePost, type Reply } from "@conclave/client/app";
+import { type Content, type Endpoint, type Message, type UserAddress, withContext } from "@conclave/client";
+import type { Reply, TimerContext } from "@conclave/client/cloudflare";
+import { ActionFailure } from "./action.ts";
+import { type Choice, isPending, outcomePost } from "./order_posts.ts";
+import type { Order, OrderStore } from "./order_store.ts";
+import { type Proposals, resolveAction } from "./proposals.ts";
+import { createReceipt } from "./receipt.ts";
+import { DISTANCE_MAX } from "./receipt_range.ts";
 
-/** How long a proposal stays open for an answer. src/cards.tsx removes the buttons after the same period. */
-const OPEN_MS = 86_400_000;
+/** The maximum number of unfinished orders per user. Each needs a timer, and an agent has at most 1,000. */
+const PENDING_MAX = 3;
 
-const ORDERED = "I have ordered it, and kept the proof that you said yes.";
+/** The timeout for one call of an action. It is short because timers fire one at a time. */
+const RUN_MS_MAX = 10_000;
+
+/** How long an order is retried, and the bounds on the pause between attempts. */
+const RETRY_MS = { total: 3_600_000, shortest: 5_000, longest: 600_000 };
+
+const REASON_LENGTH_MAX = 500;
+const TIMER_PREFIX = "order:";
+
 const NOT_OPEN =
   "That question is not open to you, so I have done nothing. You have one day to answer your latest question, and can answer it only once.";
+const ASK_AGAIN = "I have done nothing. Please ask again.";
+const DELAYED = "This is taking longer than usual. I will keep trying for up to an hour, and post the outcome here.";
+const UNKNOWN = "I tried for an hour without getting a result. It may have happened, so check before you ask again.";
 
-/** A proposal that a user has not answered yet. */
-interface Question {
-  /** The hash of the user's post to which the proposal replies. */
-  request: string;
-  expiresAt: number;
+/** The protected methods of the agent that this file needs. */
+interface Agent {
+  setTimer(name: string, at: number): Promise<void>;
+  onError(error: unknown): void;
 }
-
-/** A press of the Yes or No button on a proposal card. */
-interface Choice {
-  /** The hash of the proposal. */
-  replyTo: string;
-  isYes: boolean;
-}
-
-/**
- * Parses the post sent by a proposal card's button, and returns `undefined` for any other post. A typed "Yes" does not
- * count, because it has no `replyTo`.
- */
-export function readChoice({ content }: Post): Choice | undefined {
-  const text = contentText(content);
-  const replyTo = readContent(content).context?.replyTo;
-  return replyTo && (text === "Yes" || text === "No") ? { replyTo, isYes: text === "Yes" } : undefined;
-}
-
-/**
- * Returns the item that one of the agent's own posts proposes to order, or `undefined` if the post is not a proposal.
- */
-export function proposedItem({ content }: Pick<Post, "content">): string | undefined {
-  return Object(readContent(content).data[0]).order;
-}
-
-/**
- * Returns the storage key for a user's question or order. The user id is escaped, so that one user's prefix never
- * matches another user's keys.
- */
-const keyOf = (kind: "question" | "order", user: string, id = "") => `${kind}:${encodeURIComponent(user)}:${id}`;
 
 export class Orders {
-  readonly #kv: SyncKvStorage;
+  readonly #proposals: Proposals;
+  readonly #store: OrderStore;
+  readonly #agent: Agent;
 
-  constructor(kv: SyncKvStorage) {
-    this.#kv = kv;
+  constructor(proposals: Proposals, store: OrderStore, agent: Agent) {
+    this.#proposals = proposals;
+    this.#store = store;
+    this.#agent = agent;
+  }
+
+  /** Handles a press of Yes or No. An accepted "Yes" gets no reply here, because the timer posts its outcome. */
+  async decide(endpoint: Endpoint, from: string, answer: Message, { replyTo, isYes }: Choice): Promise<Reply> {
+    const { address, author, hash, postId } = answer;
+    // The same answer may be redelivered after a crash, and must not place a second order.
+    if (this.#store.get(hash)) return undefined;
+    const open = await this.#proposals.find(endpoint, from, answer, replyTo);
+    if (!open) return NOT_OPEN;
+    const { position } = await endpoint.proof(address, postId, { author });
+    // Only users have open proposals.
+    const user = from as UserAddress;
+
+    // There is no `await` before the timer is set, so these writes are committed atomically.
+    this.#proposals.close(user, answer);
+    if (!isYes) return "All right, I will not do it.";
+    if (position - open.position > DISTANCE_MAX) return `Too much has been said since that question. ${ASK_AGAIN}`;
+    if (this.#store.countPending(user) >= PENDING_MAX)
+      return `You already have ${PENDING_MAX} orders in progress, so I have done nothing. Ask again when one has finished.`;
+    this.#store.add({
+      id: hash,
+      user,
+      conversation: address,
+      proposal: JSON.stringify(open.proposal),
+      description: open.description,
+      proposalPosition: open.position,
+      yesPosition: position,
+      approvedAt: Date.now(),
+      status: "approved",
+      reason: "",
+    });
+    try {
+      await this.#agent.setTimer(TIMER_PREFIX + hash, Date.now());
+      return undefined;
+    } catch (error) {
+      this.#store.delete(hash);
+      this.#agent.onError(error);
+      return "I am too busy to take this order, so I have done nothing. Please ask again later.";
+    }
   }
 
   /**
-   * Records a proposal to order `item`, and returns it as the reply to `request`. It replaces the user's previous
-   * proposal in that conversation.
+   * Makes one attempt to finish the order that the timer `name` belongs to. Each step is stored, so the next attempt
+   * resumes where this one stopped. The order is read again after each `await`, because its user may have been erased.
    */
-  propose(user: string, item: string, request: Message): Reply {
-    const question: Question = { request: request.hash, expiresAt: Date.now() + OPEN_MS };
-    this.#kv.put(keyOf("question", user, request.address), question);
-    return [
-      { type: "text", text: "Shall I go ahead?" },
-      { type: "data", value: { order: item, for: user } },
-    ];
+  async onTimer(name: string, context: TimerContext): Promise<void> {
+    if (!name.startsWith(TIMER_PREFIX)) return;
+    const id = name.slice(TIMER_PREFIX.length);
+    await this.#advance(id, context).catch((error) => this.#agent.onError(error));
+
+    const order = this.#store.get(id);
+    if (!order) return;
+    if (!isPending(order.status)) return this.#post(context, order, id, outcomePost(order));
+    // Waiting for as long as the order is old doubles the pause after each attempt.
+    const pauseMs = Math.min(Math.max(Date.now() - order.approvedAt, RETRY_MS.shortest), RETRY_MS.longest);
+    await this.#agent.setTimer(name, Math.min(Date.now() + pauseMs, deadlineOf(order)));
+    await this.#post(context, order, `${id}:delayed`, DELAYED);
   }
 
-  /** Places or declines the order if `answer` replies to its author's open proposal. Returns the text to reply with. */
-  async decide(endpoint: Endpoint, answer: Message, { replyTo, isYes }: Choice): Promise<string> {
-    const { address, author } = answer;
-    // Bypass the cache and query the Registry, because the user may have just retired a stolen device.
-    const { from, device } = await judgePost(endpoint, address, answer, { maxAgeMs: 0 });
-    const orderKey = keyOf("order", from, answer.hash);
-    // The same answer may be redelivered after a crash, and must not place a second order.
-    if (this.#kv.get(orderKey)) return ORDERED;
-
-    const questionKey = keyOf("question", from, address);
-    const question = this.#kv.get<Question>(questionKey);
-    if (device !== "ok" || !question || question.expiresAt < Date.now()) return NOT_OPEN;
-    // A reply returned by `onMessage` is stored under the hash of the post that it answers.
-    const sent = await endpoint.findSent(address, question.request);
-    if (!sent?.isCertified) return NOT_OPEN;
-    const proposal = await endpoint.proof(address, sent.postId, { author: endpoint.address });
-    // Take the item from the signed post, because a handler that is rerun after a crash may produce a different reply.
-    const item = proposedItem(proposal);
-    if (proposal.hash !== replyTo || item === undefined) return NOT_OPEN;
-    if (!isYes) {
-      this.#kv.delete(questionKey);
-      return "I will not order it.";
+  async #advance(id: string, context: TimerContext): Promise<void> {
+    let order = this.#store.get(id);
+    if (!order || !isPending(order.status)) return;
+    if (Date.now() >= deadlineOf(order)) {
+      if (order.status === "running") return this.#store.finish(id, "unknown", UNKNOWN);
+      return this.#store.finish(id, "cancelled", `I could not create a receipt within an hour. ${ASK_AGAIN}`);
     }
-
-    const yes = await endpoint.proof(address, answer.postId, { author });
-    // Place the order. There is no `await` between these two writes, so they are committed atomically.
-    this.#kv.put(orderKey, { user: from, item, proofs: [proposal.file, yes.file] });
-    this.#kv.delete(questionKey);
-    return ORDERED;
+    if (order.status === "approved") await this.#storeReceipt(order, context);
+    order = this.#store.get(id);
+    if (order?.status === "running") await this.#run(order, context);
   }
 
-  /** Deletes a user's questions and orders. */
-  erase(user: string): void {
-    for (const prefix of [keyOf("question", user), keyOf("order", user)]) {
-      // Keep only the keys, because the proofs of all orders may not fit into memory.
-      const keys = Array.from(this.#kv.list({ prefix }), ([key]) => key);
-      for (const key of keys) this.#kv.delete(key);
+  /**
+   * Stores the receipt, or cancels the order if the receipt has a warning. Otherwise a modified client could get the
+   * action and leave you with a file that proves nothing. A retired or suspended device also causes a warning.
+   */
+  async #storeReceipt(order: Order, { endpoint, signal }: TimerContext): Promise<void> {
+    const { file, warnings } = await createReceipt(endpoint, order, signal);
+    signal.throwIfAborted();
+    if (warnings.length === 0) return this.#store.start(order.id, file);
+    console.warn(`Cancelled the order ${order.id}, because its receipt has these warnings: ${warnings.join(", ")}`);
+    this.#store.finish(order.id, "cancelled", `The receipt would not prove your approval. ${ASK_AGAIN}`);
+  }
+
+  async #run({ id, user, proposal, description }: Order, context: TimerContext): Promise<void> {
+    const action = resolveAction(JSON.parse(proposal));
+    if (action?.description !== description) throw new Error(`the action of the order ${id} has changed`);
+    const signal = AbortSignal.any([context.signal, AbortSignal.timeout(RUN_MS_MAX)]);
+    // Stop waiting at the timeout even if the action ignores its signal.
+    const aborted = new Promise<void>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+    try {
+      await Promise.race([aborted, action.run({ user, key: id, signal })]);
+      this.#store.finish(id, "done");
+    } catch (error) {
+      if (!(error instanceof ActionFailure)) throw error;
+      this.#store.finish(id, "failed", error.message.slice(0, REASON_LENGTH_MAX).toWellFormed());
     }
+  }
+
+  /** Posts a reply to the order's "Yes", at most once per `key`. */
+  async #post({ endpoint, signal }: TimerContext, { id, conversation }: Order, key: string, body: string | Content) {
+    const content = withContext(body, { at: await endpoint.checkedNow(), after: id, replyTo: id });
+    if (this.#store.get(id)) await endpoint.sendOnce(conversation, key, content, { until: "stored", signal });
   }
 }
+
+const deadlineOf = ({ approvedAt }: Order) => approvedAt + RETRY_MS.total;

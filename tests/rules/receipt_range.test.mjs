@@ -1,0 +1,38 @@
+// Tests which posts the starter includes in a receipt.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { widen } from "../../apps/cli/init/templates/chat/worker/receipt_range.ts";
+import { withContext } from "../../web-client/ts/rules/content/context.ts";
+
+const hashOf = (position) => `pit_${String(position).padStart(43, "0")}`;
+
+/** Returns 40 posts that each follow the previous one. `citations` gives a post's other context fields, by position. */
+function historyWith(citations) {
+  return Array.from({ length: 40 }, (_, position) => {
+    const context = { at: 0, after: position > 0 ? hashOf(position - 1) : null, ...citations[position] };
+    return { position, hash: hashOf(position), content: withContext("text", context) };
+  });
+}
+
+const RANGE = { from: 30, to: 31 };
+
+test("a receipt leaves out the request that its proposal answers", () => {
+  const entries = historyWith({ 30: { replyTo: hashOf(29) }, 31: { replyTo: hashOf(30) } });
+  assert.deepEqual(widen(RANGE, entries), { ...RANGE, absent: [] });
+});
+
+test("a receipt includes the earlier and later posts that its posts cite, and the ones that those cite", () => {
+  const entries = historyWith({
+    26: { announced: [hashOf(24)] },
+    28: { replyTo: hashOf(26) },
+    31: { announced: [hashOf(28)], meanwhile: [hashOf(33)] },
+  });
+  assert.deepEqual(widen(RANGE, entries), { from: 24, to: 33, absent: [] });
+});
+
+test("a cited post is reported as absent if it is too far away or not in the history", () => {
+  assert.deepEqual(widen(RANGE, historyWith({ 31: { replyTo: hashOf(11) } })), { from: 11, to: 31, absent: [] });
+  for (const cited of [hashOf(10), hashOf(99)])
+    assert.deepEqual(widen(RANGE, historyWith({ 31: { replyTo: cited } })), { ...RANGE, absent: [cited] });
+});
