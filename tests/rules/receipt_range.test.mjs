@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { widen } from "../../apps/cli/init/templates/chat/worker/receipt_range.ts";
-import { withContext } from "../../web-client/ts/rules/content/context.ts";
 
 const hashOf = (position) => `pit_${String(position).padStart(43, "0")}`;
 
@@ -11,7 +10,7 @@ const hashOf = (position) => `pit_${String(position).padStart(43, "0")}`;
 function historyWith(citations) {
   return Array.from({ length: 40 }, (_, position) => {
     const context = { at: 0, after: position > 0 ? hashOf(position - 1) : null, ...citations[position] };
-    return { position, hash: hashOf(position), content: withContext("text", context) };
+    return { position, hash: hashOf(position), context };
   });
 }
 

@@ -1,6 +1,6 @@
 // Creates an order's receipt: a timestamped excerpt of the conversation from the proposal to the "Yes".
 
-import type { Endpoint } from "@conclave/client";
+import { type Endpoint, readContent } from "@conclave/client";
 import wasm from "@conclave/client/conclave_web_client_bg.wasm";
 import { checkExport, type Report, severityOf } from "@conclave/client/verify";
 import type { Order } from "./order_store.ts";
@@ -16,7 +16,12 @@ export async function createReceipt(endpoint: Endpoint, order: Order, signal: Ab
   const uncertified = endpoint.state.posts;
   const nearby = { after: Math.max(yesPosition - DISTANCE_MAX, 0), limit: 2 * DISTANCE_MAX + 1, signal };
   const { entries } = await endpoint.history(conversation, nearby);
-  const { from, to, absent } = widen({ from: proposalPosition, to: yesPosition }, entries);
+  const posts = entries.map(({ hash, position, content }) => ({
+    hash,
+    position,
+    context: readContent(content).context,
+  }));
+  const { from, to, absent } = widen({ from: proposalPosition, to: yesPosition }, posts);
   if (uncertified.some(({ address, hash }) => address === conversation && absent.includes(hash)))
     throw new Error("the receipt needs a post that is not certified yet");
 

@@ -1,11 +1,15 @@
 // Chooses the posts that a receipt includes.
 
-import { type HistoryEntry, readContent } from "@conclave/client";
+import type { PostContext } from "@conclave/client";
 
 /** The maximum distance between a receipt's first and last posts, so that the receipt fits into one database row. */
 export const DISTANCE_MAX = 20;
 
-type Entry = Pick<HistoryEntry, "hash" | "position" | "content">;
+interface Entry {
+  hash: string;
+  position: number;
+  context: PostContext | undefined;
+}
 
 /** The positions of a receipt's first and last posts. */
 interface Range {
@@ -28,7 +32,7 @@ export function widen(range: Range, entries: readonly Entry[]): Range & { absent
 }
 
 /** Returns the hashes that a post's context cites, except for its `after` post, which an excerpt may leave out. */
-function citedBy({ content }: Entry): string[] {
-  const { after, replyTo, announced = [], meanwhile = [] } = readContent(content).context ?? {};
+function citedBy({ context }: Entry): string[] {
+  const { after, replyTo, announced = [], meanwhile = [] } = context ?? {};
   return [...announced, ...meanwhile, ...(replyTo && replyTo !== after ? [replyTo] : [])];
 }
