@@ -16,6 +16,7 @@ import { templateWorker } from "../support/template_worker.mjs";
 import { until } from "../support/until.mjs";
 
 const ASSISTANT = "agent:assistant";
+const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;
 const OPERATOR_TOKEN = "o".repeat(43);
 const VARIABLES = {
@@ -99,6 +100,13 @@ async function proposeRefund(device, status) {
 async function approveRefund(device, status) {
   const { purchase, proposal } = await proposeRefund(device, status);
   return { purchase, yes: await send(device, "Yes", proposal) };
+}
+
+/** Retries an order as if it were `ageMs` older, and waits for the reply to its Yes that matches `pattern`. */
+async function retryLater(device, yes, ageMs, pattern) {
+  await until("the order", async () => (await ordersOf(device)).some(({ id }) => id === yes.hash));
+  await call("ageOrder", yes.hash, ageMs);
+  return replyTo(device, yes, pattern);
 }
 
 const assertChatWorks = async (device) => assert.match((await say(device, "still there?")).text, /your 2 words/);
@@ -230,7 +238,19 @@ describe("a receipt", () => {
     await retireDevice(phone, stolen.address);
     await call("release");
     await until("the cancellation", async () => (await statusesOf(phone))[0] === "cancelled");
+    assert.match((await ordersOf(phone))[0].reason, /in another conversation/);
     assert.equal(purchase.attempts, 0);
+  });
+
+  test("the receipt waits for a post that the Yes cites, for as long as that post may still be certified", async () => {
+    await using joy = await deviceOf("joy");
+    const cited = `pit_${"B".repeat(43)}`;
+    await call("setUncertified", [{ address: joy.address, hash: cited }]);
+    const yes = await send(joy, "Yes", await say(joy, "order tea"), { meanwhile: [cited] });
+    await retryLater(joy, yes, MINUTE_MS, /taking longer/);
+    assert.deepEqual(await statusesOf(joy), ["approved"]);
+    await call("setUncertified", []);
+    await retryLater(joy, yes, 0, /^Cancelled/);
   });
 
   test("a warning about the user's name does not block that user", async () => {
@@ -297,15 +317,14 @@ describe("a failure", () => {
   test("a 503 is reported as a delay and retried, and after an hour the outcome is unknown", async () => {
     await using lea = await deviceOf("lea");
     const recovering = await approveRefund(lea, 503);
-    await replyTo(lea, recovering.yes, /taking longer/);
+    await retryLater(lea, recovering.yes, MINUTE_MS, /taking longer/);
     const hopeless = await approveRefund(lea, 503);
-    await replyTo(lea, hopeless.yes, /taking longer/);
+    await retryLater(lea, hopeless.yes, MINUTE_MS, /taking longer/);
     await assertChatWorks(lea);
 
     recovering.purchase.status = 200;
-    await call("ageOrder", hopeless.yes.hash, HOUR_MS);
-    await replyTo(lea, hopeless.yes, /^Outcome unknown/);
-    await replyTo(lea, recovering.yes, /^Done/);
+    await retryLater(lea, hopeless.yes, HOUR_MS, /^Outcome unknown/);
+    await retryLater(lea, recovering.yes, 0, /^Done/);
     assert.deepEqual(await statusesOf(lea), ["unknown", "done"]);
   });
 
@@ -317,8 +336,7 @@ describe("a failure", () => {
     assert.deepEqual(await statusesOf(max), ["running"]);
     purchase.status = 200;
     await replyTo(max, yes, /taking longer/);
-    await call("ageOrder", yes.hash, 0);
-    await replyTo(max, yes, /^Done/);
+    await retryLater(max, yes, 0, /^Done/);
   });
 
   test("the action waits for its receipt while the Registry is down, and is cancelled after an hour", async (t) => {
@@ -328,15 +346,13 @@ describe("a failure", () => {
     t.after(() => call("setRegistryDown", false));
     const waiting = await approveRefund(ned, 200);
     const hopeless = await approveRefund(ned, 200);
-    for (const { yes } of [waiting, hopeless]) await replyTo(ned, yes, /taking longer/);
+    for (const { yes } of [waiting, hopeless]) await retryLater(ned, yes, MINUTE_MS, /taking longer/);
     await assertChatWorks(ned);
-    await call("ageOrder", hopeless.yes.hash, HOUR_MS);
-    await replyTo(ned, hopeless.yes, /^Cancelled: .*could not create a receipt/s);
+    await retryLater(ned, hopeless.yes, HOUR_MS, /^Cancelled: .*within an hour/s);
     assert.equal(waiting.purchase.attempts, 0);
 
     await call("setRegistryDown", false);
-    await call("ageOrder", waiting.yes.hash, 0);
-    await replyTo(ned, waiting.yes, /^Done/);
+    await retryLater(ned, waiting.yes, 0, /^Done/);
     assert.deepEqual([waiting.purchase.attempts, hopeless.purchase.attempts], [1, 0]);
   });
 
@@ -350,6 +366,16 @@ describe("a failure", () => {
     await assertChatWorks(oli);
     await replyTo(oli, yes, /^Done/);
     assert.equal((await reportOn(oli, yes)).result.existedBefore, result.existedBefore);
+  });
+
+  test("an order ends at once if a deploy has changed its action", async () => {
+    await using pam = await deviceOf("pam");
+    const { purchase, yes } = await approveRefund(pam, 503);
+    await retryLater(pam, yes, MINUTE_MS, /taking longer/);
+    await call("redescribeOrder", yes.hash);
+    const { attempts } = purchase;
+    await retryLater(pam, yes, 0, /^Outcome unknown: .*The app has changed/s);
+    assert.equal(purchase.attempts, attempts);
   });
 
   test("no order is kept if its timer cannot be set, or if the user already has three in progress", async () => {

@@ -480,7 +480,8 @@ test("two logins get a green export, whose summary says that the same people may
   const file = await laptop.export(ann.address, { confirm: true, within: SOON_MS });
   const report = await checkExport(file, { key: await ann.registryKey() });
   assert.equal(report.verdict, "verified", report.headline);
-  const scope = /The file covers only these two devices, and the same people may have others\. Anything said on another/;
+  const scope =
+    /The file covers only these two devices, and the same people may have others\. Anything said on another/;
   assert.match(reportText(report).split("\n\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
   // This test has signed in as both, and nothing in the file can show that.

@@ -25,11 +25,19 @@ test("reasoning is dropped with or without its opening tag, and does not use up 
     "Hm.",
     "\nA stray ` and <think>\n",
     "Is `</think>` a tag?",
+    "I should use a ```python block.\n",
+    "I don`t know.",
+    "First.</think>\n<think>Second.",
     "```\na\n```\n",
     "中".repeat(11_000),
   ];
   for (const opening of ["", "<think>", "\n<think>"])
     for (const reasoning of samples) assertAnswer(`${opening}${reasoning}</think>\n\nUse </think>.`, "Use </think>.");
+});
+
+test("a full draft stops the model once the text cannot be reasoning any more", () => {
+  const long = "x".repeat(33_000);
+  assert.deepEqual([draftOf(["Hm.</think>", long]).ending, draftOf([long]).ending], ["cut-off", undefined]);
 });
 
 test("reasoning that is never closed leaves the draft empty", () => {

@@ -1,7 +1,7 @@
 /** Lays out the comparison of two exports: how they relate, and the messages that only one of them has. */
 import type { Report } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
-import type { Comparison } from "./comparison.js";
+import { type Comparison, isDisputed } from "./comparison.js";
 import type { Pictures } from "./pictures.js";
 import { postsView, type Range } from "./posts.js";
 import { isServerChecked, untrusted } from "./views.js";
@@ -26,7 +26,8 @@ const TONES: Record<Comparison["kind"], string> = {
   unrelated: "partial",
 };
 
-export function comparisonView(both: TwoExports, { kind, headline, summary }: Comparison): HTMLElement {
+export function comparisonView(both: TwoExports, comparison: Comparison): HTMLElement {
+  const { kind, headline, summary } = comparison;
   const isUnchecked = kind !== "unrelated" && !both.every(({ report }) => isServerChecked(report));
   return element(
     "section",
@@ -45,6 +46,8 @@ export function comparisonView(both: TwoExports, { kind, headline, summary }: Co
       element("p", {}, summary),
       isUnchecked ? element("p", { class: "remark" }, UNCHECKED) : null,
     ),
+    // The caveat normally follows a file's verdict, which a dispute hides.
+    isDisputed(comparison) ? element("p", { class: "remark quiet" }, both[0].report.caveat) : null,
   );
 }
 

@@ -13,6 +13,7 @@ import {
   type CompletedReanchor,
   entryOf,
   firstAnchorOf,
+  HEADER_VERSIONS,
   type HeadLine,
   type Member,
   type Members,
@@ -274,9 +275,6 @@ export async function verify(
 
 const LINE_FEED = 0x0a;
 
-/** The header `version` that identifies an excerpt. */
-const EXCERPT_VERSION = 5;
-
 /** Collects the members, posts and anchors of the verified lines. */
 class Collector {
   #conversationId: string | undefined;
@@ -299,7 +297,7 @@ class Collector {
       | { readonly kind: "export_header"; readonly version: number; readonly users?: readonly string[] };
     if (item.kind === "export_header") {
       this.#userIds = item.users ?? [];
-      this.#hasExcerptHeader = item.version === EXCERPT_VERSION;
+      this.#hasExcerptHeader = item.version === HEADER_VERSIONS.excerpt;
       return;
     }
     if (this.#conversationId === undefined) {

@@ -77,7 +77,7 @@ impl Cover {
 
     /// Returns whether a signed head or the timestamp has been read, after which no record or re-anchor may
     /// follow.
-    pub(super) fn is_signed(&self) -> bool {
+    pub(super) fn is_closed(&self) -> bool {
         !self.signers.is_empty() || self.required == Required::Nothing
     }
 

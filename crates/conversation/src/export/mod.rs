@@ -7,8 +7,8 @@
 //! authenticate the records, and the hashes prove their order.
 //!
 //! [`CoverLine`]s before and after the history state where it ends, who attests to that, and when it existed
-//! (decision 0039). A file without them is still valid, but proves none of this. An *excerpt* contains only some
-//! consecutive records, so its cover lines state only when it existed.
+//! (decision 0039). A file without them is still valid, but proves none of this. An *excerpt* contains only
+//! some consecutive records, so its cover lines state only when it existed.
 //!
 //! [`ExportVerifier`] reads one line at a time. It keeps one membership, one position, a bounded signature
 //! cache, and the id and hash of each verified post.
@@ -226,7 +226,7 @@ impl ExportVerifier {
         };
         // Check the order only after decoding the line, so that junk appended after the ending or the
         // timestamp is reported as malformed rather than as a post that is out of order.
-        if !follows || self.cover.as_ref().is_some_and(Cover::is_signed) {
+        if !follows || self.cover.as_ref().is_some_and(Cover::is_closed) {
             return Err(ExportProblem::OutOfOrder);
         }
         if let ExportLine::Record(record) = &item {

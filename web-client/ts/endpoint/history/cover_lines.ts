@@ -2,13 +2,10 @@
  * Creates the first and last lines of an exported file: the header and the Registry's timestamp. The Rust side, which
  * accepts no other spelling, is `crates/conversation/src/export/cover_line.rs`.
  */
-import type { Members } from "../../rules/evidence/certified.js";
+import { HEADER_VERSIONS, type Members } from "../../rules/evidence/certified.js";
 import type { Ed25519Jwk } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-
-/** The header's `version` tells a verifier whether the file is a whole history or an excerpt. */
-const HEADER_VERSIONS = { whole: 4, excerpt: 5 };
 
 const TIMESTAMP_WAIT_MS = 10_000;
 

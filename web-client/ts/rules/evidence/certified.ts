@@ -214,3 +214,6 @@ export function firstAnchorOf(record: CertifiedRecord): AnchorEntry | undefined 
   const { routerInstanceId } = action.anchor;
   return { anchorHash, routerInstanceId, position: 0, previousAnchorHash: null, selectedRecordHash: null, voters: [] };
 }
+
+/** The `version` in an export's header, which tells a verifier whether the file is a whole history or an excerpt. */
+export const HEADER_VERSIONS = { whole: 4, excerpt: 5 };

@@ -59,8 +59,8 @@ export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): 
 }
 
 /**
- * Streams the model's text into `draft`. Resolves with one entry per tool call: its proposal, or `undefined` if the call
- * is invalid.
+ * Streams the model's text into `draft`. Resolves with one entry per tool call: its proposal, or `undefined` if the
+ * call is invalid.
  */
 export async function generate(model: Model, messages: ModelMessage[], draft: Draft, maxRetries = 2) {
   const { stream } = streamText({

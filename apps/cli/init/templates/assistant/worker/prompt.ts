@@ -98,7 +98,7 @@ async function readResult(endpoint: Endpoint, address: Address, posts: Post[], r
   const sentences: string[] = [];
   for (const post of posts) {
     const choice = readChoice(post);
-    if (!choice || choice.replyTo !== proposal?.hash) continue;
+    if (!choice || choice.replyTo !== proposal?.hash || post.author !== request.author) continue;
     const outcome = await endpoint.findSent(address, post.hash);
     sentences.push(
       choice.isYes ? "The user pressed Yes, which is final." : "The user pressed No.",

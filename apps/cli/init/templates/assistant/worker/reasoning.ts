@@ -7,14 +7,21 @@ import type { Draft } from "./draft.ts";
 const OPENING = "<think>";
 const CLOSING = "</think>";
 
-/**
- * Matches the closing tag, and the places where a text merely mentions it: a code block, inline code, or a pair of tags
- * on one line.
- */
-const CLOSING_OR_MENTION = /```[^]*?(?:```|$)|`[^`\n]*(?:`|$)|<think>[^<\n]*<\/think>|<\/think>/g;
+// The places where a text merely mentions the closing tag. The first two need not be closed, so that the result does
+// not depend on how much of the text has arrived.
+const CODE_BLOCK = /^ *```[^]*?(?:^ *```|(?![^]))/;
+const INLINE_CODE = /(?<![\w`])`(?!`)[^`\n]*`?/;
+const PAIR_OF_TAGS = /<think>[^<\n]*<\/think>/;
+const CLOSING_OR_MENTION = new RegExp(
+  [CODE_BLOCK.source, INLINE_CODE.source, PAIR_OF_TAGS.source, CLOSING].join("|"),
+  "gm",
+);
 
-/** `start` could still become the opening tag. `untagged` text is shown, but a closing tag would retract it. */
-type Phase = "start" | "reasoning" | "untagged" | "answer";
+/**
+ * In `start` and `after-reasoning`, the text could still become an opening tag. `untagged` text is shown, but a closing
+ * tag would retract it.
+ */
+type Phase = "start" | "reasoning" | "after-reasoning" | "untagged" | "answer";
 
 /** Appends a model's text to a draft, without the reasoning that precedes the answer. */
 export class ReasoningFilter {
@@ -30,8 +37,9 @@ export class ReasoningFilter {
   }
 
   write(delta: string): void {
-    if (this.#phase === "answer") return this.#draft.append(delta);
-    if (this.#phase === "start") return this.#start((this.#text + delta).trimStart());
+    if (this.#phase === "answer") return this.#appendAnswer(delta);
+    if (this.#phase === "start" || this.#phase === "after-reasoning")
+      return this.#start((this.#text + delta).trimStart());
 
     this.#text += delta;
     const recent = this.#tail + delta;
@@ -39,11 +47,17 @@ export class ReasoningFilter {
     const answer = recent.includes(CLOSING) ? textAfterReasoning(this.#text) : undefined;
     if (answer !== undefined) {
       if (this.#phase === "untagged") this.#draft.clear();
-      this.#phase = "answer";
-      this.#draft.append(answer);
+      this.#phase = "after-reasoning";
+      this.#start(answer.trimStart());
     } else if (this.#phase === "untagged") {
       this.#draft.append(delta);
     }
+  }
+
+  /** Stops the model once the draft is full. Untagged text cannot do that, because it may yet turn out to be reasoning. */
+  #appendAnswer(delta: string) {
+    this.#draft.append(delta);
+    if (this.#draft.isTruncated) this.#draft.end("cut-off");
   }
 
   /** Holds back the first characters until it is clear whether they are the opening tag. */
@@ -51,8 +65,10 @@ export class ReasoningFilter {
     this.#text = text;
     if (OPENING.startsWith(text)) return;
     const isTagged = text.startsWith(OPENING);
-    this.#phase = isTagged ? "reasoning" : "untagged";
+    if (isTagged) this.#phase = "reasoning";
+    else this.#phase = this.#phase === "start" ? "untagged" : "answer";
     this.#text = "";
+    this.#tail = "";
     this.write(isTagged ? text.slice(OPENING.length) : text);
   }
 }

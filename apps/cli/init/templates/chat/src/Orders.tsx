@@ -76,7 +76,10 @@ function useOrderPage(before: string | undefined) {
     let isCurrent = true;
     fetchOrders(before).then(
       (page) => isCurrent && setState({ page, hasFailed: false }),
-      () => isCurrent && setState(({ page }) => ({ page, hasFailed: true })),
+      (error) => {
+        console.warn("The orders could not be loaded", error);
+        if (isCurrent) setState(({ page }) => ({ page, hasFailed: true }));
+      },
     );
     return () => void (isCurrent = false);
   }, [before, reloads]);

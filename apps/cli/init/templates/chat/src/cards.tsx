@@ -69,13 +69,13 @@ function OutcomeCard({ outcome: { order, status }, row }: { outcome: Outcome; ro
 function useProposalState(proposal: Row, answer: Row | undefined) {
   const { rows, isLoading, hasNewer, isEnded } = useConversation(useSelectedConversation().address);
   const hasExpired = useHasPassed((proposal.at ?? 0) + OPEN_MS);
-  if (isLoading) return "loading";
+  const asked = quotedBy(proposal)?.author;
+  if (isLoading || !asked) return "loading";
   const fromAssistant = rows.filter(({ from }) => from === ASSISTANT);
   if (answer) {
     const hasReply = hasNewer || fromAssistant.some((row) => quotedBy(row)?.hash === answer.hash);
     return hasReply || isEnded || answer.text !== "Yes" ? "answered" : "working";
   }
-  const asked = quotedBy(proposal)?.author;
   const latest = fromAssistant.findLast((row) => quotedBy(row)?.author === asked && readProposal(row));
   if (latest?.hash !== proposal.hash) return "replaced";
   return hasExpired ? "expired" : "open";

@@ -15,8 +15,9 @@ export type Order = OrderSummary & {
   yesPosition: number;
 };
 
-const SUMMARY_COLUMNS = "id, description, approvedAt, status, reason";
-const COLUMNS = `${SUMMARY_COLUMNS}, user, conversation, proposal, proposalPosition, yesPosition`;
+const SUMMARY_FIELDS = ["id", "description", "approvedAt", "status", "reason"] as const;
+const FIELDS = [...SUMMARY_FIELDS, "user", "conversation", "proposal", "proposalPosition", "yesPosition"] as const;
+const COLUMNS = FIELDS.join(", ");
 
 export class OrderStore {
   readonly #sql: SqlStorage;
@@ -28,8 +29,8 @@ export class OrderStore {
   }
 
   add(order: Order): void {
-    const values = COLUMNS.split(", ").map((column) => order[column as keyof Order]);
-    this.#sql.exec(`INSERT INTO orders (${COLUMNS}) VALUES (${values.map(() => "?")})`, ...values);
+    const values = FIELDS.map((field) => order[field]);
+    this.#sql.exec(`INSERT INTO orders (${COLUMNS}) VALUES (${values.map(() => "?").join(", ")})`, ...values);
   }
 
   get(id: string): Order | undefined {
@@ -53,7 +54,7 @@ export class OrderStore {
   /** Returns `user`'s newest orders, or the ones that are older than the order with the id `before`. */
   list(user: UserAddress, before: string | null): OrderPage {
     const query = `
-      SELECT ${SUMMARY_COLUMNS} FROM orders
+      SELECT ${SUMMARY_FIELDS.join(", ")} FROM orders
       WHERE user = ?1 AND rowid < coalesce((SELECT rowid FROM orders WHERE user = ?1 AND id = ?2), 9e18)
       ORDER BY rowid DESC LIMIT ?3`;
     const rows = this.#sql.exec<OrderSummary>(query, user, before, PAGE_SIZE + 1).toArray();

@@ -3,7 +3,7 @@
 
 import { type Content, type Endpoint, type Message, type UserAddress, withContext } from "@conclave/client";
 import type { Reply, TimerContext } from "@conclave/client/cloudflare";
-import { ActionFailure } from "./action.ts";
+import { type ActionContext, ActionFailure } from "./action.ts";
 import { type Choice, isPending, outcomePost } from "./order_posts.ts";
 import type { Order, OrderStore } from "./order_store.ts";
 import { type Proposals, resolveAction } from "./proposals.ts";
@@ -26,7 +26,8 @@ const NOT_OPEN =
   "That question is not open to you, so I have done nothing. You have one day to answer your latest question, and can answer it only once.";
 const ASK_AGAIN = "I have done nothing. Please ask again.";
 const DELAYED = "This is taking longer than usual. I will keep trying for up to an hour, and post the outcome here.";
-const UNKNOWN = "I tried for an hour without getting a result. It may have happened, so check before you ask again.";
+const INACTIVE_MEMBER =
+  "A device in this conversation is retired or suspended, so I have done nothing. Please ask again in another conversation.";
 
 /** The protected methods of the agent that this file needs. */
 interface Agent {
@@ -97,21 +98,28 @@ export class Orders {
     if (!order) return;
     if (!isPending(order.status)) return this.#post(context, order, id, outcomePost(order));
     // Waiting for as long as the order is old doubles the pause after each attempt.
-    const pauseMs = Math.min(Math.max(Date.now() - order.approvedAt, RETRY_MS.shortest), RETRY_MS.longest);
+    const ageMs = Date.now() - order.approvedAt;
+    const pauseMs = Math.min(Math.max(ageMs, RETRY_MS.shortest), RETRY_MS.longest);
     await this.#agent.setTimer(name, Math.min(Date.now() + pauseMs, deadlineOf(order)));
-    await this.#post(context, order, `${id}:delayed`, DELAYED);
+    // A delay of a few seconds is not worth a post.
+    if (ageMs >= RETRY_MS.shortest) await this.#post(context, order, `${id}:delayed`, DELAYED);
   }
 
   async #advance(id: string, context: TimerContext): Promise<void> {
-    let order = this.#store.get(id);
+    const order = this.#store.get(id);
     if (!order || !isPending(order.status)) return;
-    if (Date.now() >= deadlineOf(order)) {
-      if (order.status === "running") return this.#store.finish(id, "unknown", UNKNOWN);
-      return this.#store.finish(id, "cancelled", `I could not create a receipt within an hour. ${ASK_AGAIN}`);
-    }
+    const action = resolveAction(JSON.parse(order.proposal));
+    if (action?.description !== order.description)
+      return this.#giveUp(order, "The app has changed since you approved this.");
+    if (Date.now() >= deadlineOf(order)) return this.#giveUp(order, "I could not finish this within an hour.");
     if (order.status === "approved") await this.#storeReceipt(order, context);
-    order = this.#store.get(id);
-    if (order?.status === "running") await this.#run(order, context);
+    if (this.#store.get(id)?.status === "running") await this.#run(order, action.run, context);
+  }
+
+  /** Ends an order without a result. Once it is running, an earlier attempt may have taken effect. */
+  #giveUp({ id, status }: Order, reason: string): void {
+    if (status === "approved") this.#store.finish(id, "cancelled", `${reason} ${ASK_AGAIN}`);
+    else this.#store.finish(id, "unknown", `${reason} It may have happened, so check before you ask again.`);
   }
 
   /**
@@ -119,21 +127,22 @@ export class Orders {
    * action and leave you with a file that proves nothing. A retired or suspended device also causes a warning.
    */
   async #storeReceipt(order: Order, { endpoint, signal }: TimerContext): Promise<void> {
-    const { file, warnings } = await createReceipt(endpoint, order, signal);
+    const receipt = await createReceipt(endpoint, order, signal);
     signal.throwIfAborted();
+    if (!receipt) return;
+    const { file, warnings } = receipt;
     if (warnings.length === 0) return this.#store.start(order.id, file);
     console.warn(`Cancelled the order ${order.id}, because its receipt has these warnings: ${warnings.join(", ")}`);
-    this.#store.finish(order.id, "cancelled", `The receipt would not prove your approval. ${ASK_AGAIN}`);
+    if (warnings.includes("inactive-signer")) this.#store.finish(order.id, "cancelled", INACTIVE_MEMBER);
+    else this.#giveUp(order, "The receipt would not prove your approval.");
   }
 
-  async #run({ id, user, proposal, description }: Order, context: TimerContext): Promise<void> {
-    const action = resolveAction(JSON.parse(proposal));
-    if (action?.description !== description) throw new Error(`the action of the order ${id} has changed`);
+  async #run({ id, user }: Order, run: (context: ActionContext) => Promise<void>, context: TimerContext) {
     const signal = AbortSignal.any([context.signal, AbortSignal.timeout(RUN_MS_MAX)]);
     // Stop waiting at the timeout even if the action ignores its signal.
     const aborted = new Promise<void>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
     try {
-      await Promise.race([aborted, action.run({ user, key: id, signal })]);
+      await Promise.race([aborted, run({ user, key: id, signal })]);
       this.#store.finish(id, "done");
     } catch (error) {
       if (!(error instanceof ActionFailure)) throw error;

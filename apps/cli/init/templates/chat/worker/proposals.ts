@@ -27,7 +27,7 @@ export function resolveAction({ action: name, terms }: Proposal) {
   return {
     terms: parsed as JsonValue,
     description: action.describe(parsed),
-    run: (context: ActionContext) => action.run(parsed, context),
+    run: async (context: ActionContext) => action.run(parsed, context),
   };
 }
 

@@ -1,4 +1,4 @@
-// Creates an order's receipt: a timestamped excerpt of the conversation from the proposal to the "Yes".
+// Creates an order's receipt: a timestamped excerpt of the conversation that includes the proposal and the "Yes".
 
 import { type Endpoint, readContent } from "@conclave/client";
 import wasm from "@conclave/client/conclave_web_client_bg.wasm";
@@ -7,9 +7,10 @@ import type { Order } from "./order_store.ts";
 import { DISTANCE_MAX, widen } from "./receipt_range.ts";
 
 /**
- * Returns the receipt, and the warnings that the verify page would show for it.
+ * Returns the receipt, and the warnings that the verify page would show for it. Returns `undefined` while a post that
+ * the receipt needs is not certified yet.
  *
- * @throws if the receipt cannot be created yet, for example because the Registry is unreachable.
+ * @throws if the Registry is unreachable.
  */
 export async function createReceipt(endpoint: Endpoint, order: Order, signal: AbortSignal) {
   const { conversation, proposalPosition, yesPosition } = order;
@@ -22,8 +23,7 @@ export async function createReceipt(endpoint: Endpoint, order: Order, signal: Ab
     context: readContent(content).context,
   }));
   const { from, to, absent } = widen({ from: proposalPosition, to: yesPosition }, posts);
-  if (uncertified.some(({ address, hash }) => address === conversation && absent.includes(hash)))
-    throw new Error("the receipt needs a post that is not certified yet");
+  if (uncertified.some(({ address, hash }) => address === conversation && absent.includes(hash))) return undefined;
 
   const { file } = await endpoint.excerpt(conversation, { from, to, signal });
   const report = await checkExport(file, { key: await endpoint.registryKey(), wasm, signal });
