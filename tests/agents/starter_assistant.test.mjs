@@ -179,9 +179,10 @@ describe("a receipt", () => {
     await retireDevice(phone, laptop.address);
 
     const [{ id }] = await ordersOf(phone);
-    const { verdict, headline, messages } = await reportOn(phone, { hash: id });
+    const { verdict, headline, advice, messages } = await reportOn(phone, { hash: id });
     assert.equal(verdict, "open-ended");
     assert.match(headline, /signed by assistant and gus@example\.org/);
+    assert.match(advice.at(-1), /^Signed no later than /);
     assert.deepEqual(
       messages.map(({ parts, marks }) => [parts[0].text.replace(/A-\d+/, "A"), marks.map(({ kind }) => kind)]),
       [
@@ -214,7 +215,7 @@ describe("a receipt", () => {
     const absent = `pit_${"A".repeat(43)}`;
     const spoilers = {
       "other-posts": (proposal) => send(ida, "Yes", proposal, { otherPosts: true }),
-      missing: (proposal) => send(ida, "Yes", proposal, { announced: [absent] }),
+      missing: (proposal) => send(ida, "Yes", proposal, { announced: [proposal.request.hash] }),
       "stray-reply": (proposal) => say(ida, "hm", proposal, { replyTo: absent }).then(() => send(ida, "Yes", proposal)),
       disguise: (proposal) => say(ida, "not \u202eyllaer").then(() => send(ida, "Yes", proposal)),
       date: (proposal) => send(ida, "Yes", proposal, { at: Date.now() + HOUR_MS }),
@@ -242,15 +243,13 @@ describe("a receipt", () => {
     assert.equal(purchase.attempts, 0);
   });
 
-  test("the receipt waits for a post that the Yes cites, for as long as that post may still be certified", async () => {
+  test("the receipt waits for a minute for a post that the Yes lists, and then the order is cancelled", async () => {
     await using joy = await deviceOf("joy");
-    const cited = `pit_${"B".repeat(43)}`;
-    await call("setUncertified", [{ address: joy.address, hash: cited }]);
-    const yes = await send(joy, "Yes", await say(joy, "order tea"), { meanwhile: [cited] });
-    await retryLater(joy, yes, MINUTE_MS, /taking longer/);
-    assert.deepEqual(await statusesOf(joy), ["approved"]);
-    await call("setUncertified", []);
-    await retryLater(joy, yes, 0, /^Cancelled/);
+    const { purchase, proposal } = await proposeRefund(joy, 200);
+    const yes = await send(joy, "Yes", proposal, { meanwhile: [`pit_${"B".repeat(43)}`] });
+    await retryLater(joy, yes, 5_000, /taking longer/);
+    await retryLater(joy, yes, MINUTE_MS, /^Cancelled/);
+    assert.equal(purchase.attempts, 0);
   });
 
   test("a warning about the user's name does not block that user", async () => {

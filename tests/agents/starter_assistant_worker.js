@@ -20,7 +20,6 @@ export class Assistant extends RealAssistant {
   #repeats = false;
   #gate;
   #isLate = false;
-  #uncertified = [];
 
   /** While it is set, the agent finds that each post arrived long ago. */
   setLate(isLate) {
@@ -66,18 +65,6 @@ export class Assistant extends RealAssistant {
 
   stored(prefix) {
     return Array.from(this.ctx.storage.kv.list({ prefix }), ([, value]) => value);
-  }
-
-  /** Makes timers see these posts as uncertified. A real one would be certified too quickly to test. */
-  setUncertified(posts) {
-    this.#uncertified = posts;
-  }
-
-  onTimer(name, context) {
-    const { state } = context.endpoint;
-    const get = (endpoint, key) =>
-      key === "state" ? { ...state, posts: [...state.posts, ...this.#uncertified] } : endpoint[key];
-    return super.onTimer(name, { ...context, endpoint: new Proxy(context.endpoint, { get }) });
   }
 
   /** Makes an order's text differ from what its action would describe now. */

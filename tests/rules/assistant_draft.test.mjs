@@ -27,6 +27,7 @@ test("reasoning is dropped with or without its opening tag, and does not use up 
     "Is `</think>` a tag?",
     "I should use a ```python block.\n",
     "I don`t know.",
+    "The user typed a ` character.",
     "First.</think>\n<think>Second.",
     "```\na\n```\n",
     "中".repeat(11_000),

@@ -206,7 +206,9 @@ function contained(
       summary: `They may differ in who confirmed where the conversation ends, and when. ${covers}`,
       ...common,
     };
-  const why = (lesser === 0 ? one : other).isExcerpt ? "is an excerpt" : "may be older, or may have been ended early";
+  const why = (lesser === 0 ? one : other).isExcerpt
+    ? `is an excerpt that starts at message ${overlap.starts[main] + 1} of file ${main + 1}`
+    : "may be older, or may have been ended early";
   return {
     kind: "longer",
     headline: `File ${main + 1} is longer by ${messagesText(Math.abs(surplus))}`,

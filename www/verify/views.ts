@@ -45,9 +45,15 @@ const NEXT_STEPS = {
   partial: { label: "Read the warnings", id: "summary", block: "start" },
 } as const;
 
-/** Returns the findings with a warning or a note. The box already covers the server and an open end. */
+/** Returns the findings with a warning or a note. The box already covers the server, an open end and an excerpt. */
 const doubtfulFindings = ({ findings }: Report): Finding[] =>
-  findings.filter((finding) => finding.topic !== "server" && ["partial", "note"].includes(toneOf(finding)));
+  findings.filter(
+    (finding) =>
+      finding.topic !== "server" &&
+      finding.support !== "full" &&
+      toneOf(finding) !== "open" &&
+      finding.doubts.some((doubt) => doubt !== "left-out"),
+  );
 
 /** Returns a button that scrolls past the messages to the reader's next step, if the verdict asks for one. */
 function nextStepButton({ verdict }: Report): HTMLElement | undefined {

@@ -7,10 +7,12 @@ import { scaled } from "../../../tests/support/scale.mjs";
 import { withContext } from "../rules/content/context.ts";
 import { reportMessages } from "./messages.ts";
 import { verdictOf } from "./report.ts";
+import { timeText } from "../rules/content/text.ts";
 import { explainExport } from "./wording.ts";
 
 const TIME = "2026-10-21T12:00:00Z";
 const LEFT_OUT = "Earlier and later messages are left out, and can change what these mean.";
+const DATED = `Signed no later than ${timeText(TIME)}, by the server's clock.`;
 
 const hash = (number) => `pit_${String(number).padStart(43, "0")}`;
 /** The hash of a post that was announced, but then replaced or withdrawn. */
@@ -78,7 +80,7 @@ for (const [name, context] of [
       headline,
       /^These 2 messages, in this order, are signed by .*\bann\b.*, but the file is only an excerpt$/,
     );
-    assert.deepEqual(advice, [LEFT_OUT]);
+    assert.deepEqual(advice, [LEFT_OUT, DATED]);
     assert.deepEqual(kinds, [["left-out"], []]);
     assert.equal(messages[0].marks[0].text, "May answer a message that is not in this excerpt.");
     assert.equal(messages[1].repliesTo.title, "In reply to message 1, from shop");
@@ -121,7 +123,7 @@ test("the finding on a receipt's order does not suggest that messages crossed", 
 
 test("an excerpt that starts with the first post is grey too, and has no `left-out` note", () => {
   const { verdict, headline, advice, kinds, findings } = report(excerptOf(historyOf(REQUEST, PROPOSAL, YES), 0));
-  assert.deepEqual([verdict, advice, kinds], ["open-ended", [LEFT_OUT], [[], [], []]]);
+  assert.deepEqual([verdict, advice, kinds], ["open-ended", [LEFT_OUT, DATED], [[], [], []]]);
   assert.match(headline, /, but the file is only an excerpt$/);
   assert.match(findings[0].answer, /it is an excerpt$/);
 });
@@ -139,8 +141,9 @@ test("the verdict box says that a member who signed nothing in an excerpt may ne
   const adviceFrom = (from) => report(excerptOf(history, from, 2, [SHOP, ANN, EVE])).advice;
   assert.deepEqual(adviceFrom(1), [
     `${LEFT_OUT} Nothing here is signed by eve, who may never have joined the conversation.`,
+    DATED,
   ]);
-  assert.deepEqual(adviceFrom(0), [LEFT_OUT]);
+  assert.deepEqual(adviceFrom(0), [LEFT_OUT, DATED]);
 });
 
 test("a post's proof from version 0.7.0, which has no timestamp, is yellow", () => {

@@ -85,6 +85,16 @@ export function completenessText(result: VerifiedExport): string {
 }
 
 /**
+ * Returns a line that dates an excerpt's messages, or `undefined` for any other file. A whole export is dated by its
+ * members' confirmations, which an excerpt lacks.
+ */
+export function excerptDateText({ isExcerpt, existedBefore }: VerifiedExport): string | undefined {
+  return isExcerpt && existedBefore
+    ? `Signed no later than ${timeText(existedBefore)}, by the server's clock.`
+    : undefined;
+}
+
+/**
  * Returns a line that directs the reader to the file's `warnings`, or to its notes if there are no warnings. Returns
  * `undefined` if there are neither. The note `left-out` does not count, because the previous line already says that
  * messages are left out.

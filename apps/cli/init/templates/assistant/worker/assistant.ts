@@ -28,7 +28,7 @@ export class Assistant extends AgentObject<Env> {
   readonly #store = new OrderStore(this.ctx.storage.sql);
   readonly #orders = new Orders(this.#proposals, this.#store, {
     setTimer: (name, at) => this.setTimer(name, at),
-    onError: (error) => this.onError(error),
+    onError: (error, ids) => this.onError(error, ids),
   });
   readonly #pictures = new PictureLoader((error) => this.onError(error));
   /** The answers in progress, keyed by the hash of the post that they reply to. */

@@ -29,8 +29,11 @@ export const REJECTED = 'Sorry, the model did not accept that request. Please re
 const UNANSWERED =
   "The app showed the user a card with the buttons Yes and No. The user has not pressed one, so nothing has happened.";
 
-/** The text that follows a tool's result, because some models reject a user's message directly after one. */
-const AFTER_RESULT = "To confirm something, press a button on its card.";
+/**
+ * The text that follows a tool's result, because some models reject a user's message directly after one. It is also
+ * what the model should say to a typed "Yes", so it does no harm if the model imitates it.
+ */
+const AFTER_RESULT = "Please use the buttons on the card. A typed answer does not count.";
 
 /** One exchange: the posts that the agent answered together, and its reply. The last turn has no reply yet. */
 export interface Turn {

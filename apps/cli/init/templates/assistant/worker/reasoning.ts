@@ -10,7 +10,7 @@ const CLOSING = "</think>";
 // The places where a text merely mentions the closing tag. The first two need not be closed, so that the result does
 // not depend on how much of the text has arrived.
 const CODE_BLOCK = /^ *```[^]*?(?:^ *```|(?![^]))/;
-const INLINE_CODE = /(?<![\w`])`(?!`)[^`\n]*`?/;
+const INLINE_CODE = /(?<![\w`])`(?![`\s])[^`\n]*`?/;
 const PAIR_OF_TAGS = /<think>[^<\n]*<\/think>/;
 const CLOSING_OR_MENTION = new RegExp(
   [CODE_BLOCK.source, INLINE_CODE.source, PAIR_OF_TAGS.source, CLOSING].join("|"),

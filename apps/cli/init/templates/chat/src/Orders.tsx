@@ -52,7 +52,7 @@ export function Orders() {
         </div>
       )}
       <p className="quiet">
-        Save the receipts that you may need. Anyone can{" "}
+        A receipt proves your approval, not the outcome. Save the ones that you may need. Anyone can{" "}
         <a href="/conclave/verify/" target="_blank">
           check a receipt
         </a>

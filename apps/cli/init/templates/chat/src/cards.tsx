@@ -5,6 +5,7 @@ import type { Row } from "@conclave/client/app";
 import { type DataCard, useConversation, useEndpoint, useSelectedConversation } from "@conclave/client/react";
 import { useEffect, useState } from "react";
 import { hasReceipt, OPEN_MS, type Outcome, parseOutcome, parseProposal, readProposal } from "../worker/order_posts.ts";
+import { DISTANCE_MAX } from "../worker/receipt_range.ts";
 import { ReceiptLink, StatusBadge } from "./order_parts.tsx";
 
 export const ASSISTANT = "agent:assistant";
@@ -63,8 +64,8 @@ function OutcomeCard({ outcome: { order, status }, row }: { outcome: Outcome; ro
 }
 
 /**
- * Returns the state of a proposal. It stays open for a day, or until the assistant makes another proposal to the same
- * member. Once answered, it is `working` until the assistant has replied to the answer.
+ * Returns the state of a proposal. It stays open for a day, until too many posts have followed it, or until the
+ * assistant makes another proposal to the same member. After a Yes, it is `working` until the assistant has replied.
  */
 function useProposalState(proposal: Row, answer: Row | undefined) {
   const { rows, isLoading, hasNewer, isEnded } = useConversation(useSelectedConversation().address);
@@ -78,7 +79,8 @@ function useProposalState(proposal: Row, answer: Row | undefined) {
   }
   const latest = fromAssistant.findLast((row) => quotedBy(row)?.author === asked && readProposal(row));
   if (latest?.hash !== proposal.hash) return "replaced";
-  return hasExpired ? "expired" : "open";
+  const laterPosts = rows.length - 1 - rows.indexOf(latest);
+  return hasExpired || laterPosts >= DISTANCE_MAX ? "expired" : "open";
 }
 
 /** Returns whether `time` has passed on the backend's clock, and re-renders the component when it does. */

@@ -6,14 +6,14 @@ import { ACTIONS } from "./actions.ts";
 import { type Proposal, readChoice } from "./order_posts.ts";
 import { OrderStore } from "./order_store.ts";
 import { Orders } from "./orders.ts";
-import { Proposals } from "./proposals.ts";
+import { Proposals, termNamesOf } from "./proposals.ts";
 
 export class Assistant extends AgentObject<Env> {
   readonly #proposals = new Proposals(this.ctx.storage.kv);
   readonly #store = new OrderStore(this.ctx.storage.sql);
   readonly #orders = new Orders(this.#proposals, this.#store, {
     setTimer: (name, at) => this.setTimer(name, at),
-    onError: (error) => this.onError(error),
+    onError: (error, ids) => this.onError(error, ids),
   });
 
   protected options() {
@@ -62,7 +62,7 @@ function parseCommand(text: string): Proposal | undefined {
   const [first, ...words] = text.trim().split(/\s+/);
   const action = first.toLowerCase();
   if (!Object.hasOwn(ACTIONS, action)) return undefined;
-  const names = Object.keys(ACTIONS[action].terms.shape);
+  const names = termNamesOf(action);
   const valueAt = (index: number) => words.slice(index, index < names.length - 1 ? index + 1 : undefined).join(" ");
   return { action, terms: Object.fromEntries(names.map((name, index) => [name, valueAt(index)])) };
 }

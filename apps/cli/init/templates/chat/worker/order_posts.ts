@@ -64,6 +64,11 @@ export function proposalPost(description: string, proposal: Proposal, remark?: s
   return [textPart(description), textPart(question), { type: "data", value: proposal }];
 }
 
+export function delayPost({ description, status }: OrderSummary): Content {
+  const promise = "This is taking longer than usual. I will keep trying for up to an hour, and post the outcome here.";
+  return [textPart(`${STATUS_LABELS[status]}: ${description}`), textPart(promise)];
+}
+
 export function outcomePost({ id, description, status, reason }: OrderSummary): Content {
   const text = `${STATUS_LABELS[status]}: ${description}\n${reason}`.trim();
   return [textPart(text), { type: "data", value: { order: id, status } }];

@@ -4,7 +4,7 @@
 import { type Content, type Endpoint, type Message, type UserAddress, withContext } from "@conclave/client";
 import type { Reply, TimerContext } from "@conclave/client/cloudflare";
 import { type ActionContext, ActionFailure } from "./action.ts";
-import { type Choice, isPending, outcomePost } from "./order_posts.ts";
+import { type Choice, delayPost, isPending, outcomePost } from "./order_posts.ts";
 import type { Order, OrderStore } from "./order_store.ts";
 import { type Proposals, resolveAction } from "./proposals.ts";
 import { createReceipt } from "./receipt.ts";
@@ -25,14 +25,13 @@ const TIMER_PREFIX = "order:";
 const NOT_OPEN =
   "That question is not open to you, so I have done nothing. You have one day to answer your latest question, and can answer it only once.";
 const ASK_AGAIN = "I have done nothing. Please ask again.";
-const DELAYED = "This is taking longer than usual. I will keep trying for up to an hour, and post the outcome here.";
 const INACTIVE_MEMBER =
   "A device in this conversation is retired or suspended, so I have done nothing. Please ask again in another conversation.";
 
 /** The protected methods of the agent that this file needs. */
 interface Agent {
   setTimer(name: string, at: number): Promise<void>;
-  onError(error: unknown): void;
+  onError(error: unknown, ids: { order: string }): void;
 }
 
 export class Orders {
@@ -80,7 +79,7 @@ export class Orders {
       return undefined;
     } catch (error) {
       this.#store.delete(hash);
-      this.#agent.onError(error);
+      this.#agent.onError(error, { order: hash });
       return "I am too busy to take this order, so I have done nothing. Please ask again later.";
     }
   }
@@ -92,7 +91,7 @@ export class Orders {
   async onTimer(name: string, context: TimerContext): Promise<void> {
     if (!name.startsWith(TIMER_PREFIX)) return;
     const id = name.slice(TIMER_PREFIX.length);
-    await this.#advance(id, context).catch((error) => this.#agent.onError(error));
+    await this.#advance(id, context).catch((error) => this.#agent.onError(error, { order: id }));
 
     const order = this.#store.get(id);
     if (!order) return;
@@ -102,7 +101,7 @@ export class Orders {
     const pauseMs = Math.min(Math.max(ageMs, RETRY_MS.shortest), RETRY_MS.longest);
     await this.#agent.setTimer(name, Math.min(Date.now() + pauseMs, deadlineOf(order)));
     // A delay of a few seconds is not worth a post.
-    if (ageMs >= RETRY_MS.shortest) await this.#post(context, order, `${id}:delayed`, DELAYED);
+    if (ageMs >= RETRY_MS.shortest) await this.#post(context, order, `${id}:delayed`, delayPost(order));
   }
 
   async #advance(id: string, context: TimerContext): Promise<void> {
@@ -134,7 +133,7 @@ export class Orders {
     if (warnings.length === 0) return this.#store.start(order.id, file);
     console.warn(`Cancelled the order ${order.id}, because its receipt has these warnings: ${warnings.join(", ")}`);
     if (warnings.includes("inactive-signer")) this.#store.finish(order.id, "cancelled", INACTIVE_MEMBER);
-    else this.#giveUp(order, "The receipt would not prove your approval.");
+    else this.#giveUp(order, "The receipt would not prove your approval, because a message in it has a warning.");
   }
 
   async #run({ id, user }: Order, run: (context: ActionContext) => Promise<void>, context: TimerContext) {
@@ -151,7 +150,7 @@ export class Orders {
   }
 
   /** Posts a reply to the order's "Yes", at most once per `key`. */
-  async #post({ endpoint, signal }: TimerContext, { id, conversation }: Order, key: string, body: string | Content) {
+  async #post({ endpoint, signal }: TimerContext, { id, conversation }: Order, key: string, body: Content) {
     const content = withContext(body, { at: await endpoint.checkedNow(), after: id, replyTo: id });
     if (this.#store.get(id)) await endpoint.sendOnce(conversation, key, content, { until: "stored", signal });
   }

@@ -19,6 +19,9 @@ interface Question {
  */
 const keyOf = (user: string, conversation = "") => `question:${encodeURIComponent(user)}:${conversation}`;
 
+/** Returns the names of an action's terms, in the order of its schema. */
+export const termNamesOf = (action: string) => Object.keys(ACTIONS[action].terms.shape);
+
 /** Looks up a proposal's action and validates its terms. Returns `undefined` if either is invalid. */
 export function resolveAction({ action: name, terms }: Proposal) {
   const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
@@ -45,7 +48,8 @@ export class Proposals {
   open(from: string, proposal: Proposal, request: Message, remark?: string): Reply {
     if (!from.startsWith("user:")) return "I take orders only from users, and cannot tell which user you are.";
     const action = resolveAction(proposal);
-    if (!action) return "I cannot propose that, because some details are missing or invalid.";
+    if (!action)
+      return `I cannot propose that, because some details are missing or invalid. It needs: ${termNamesOf(proposal.action).join(", ")}.`;
     const content = proposalPost(action.description, { action: proposal.action, terms: action.terms }, remark);
     if (/[\r\n]/.test(action.description) || isMisleading(content))
       return "I cannot propose that, because its wording could be misread. Please put it differently.";

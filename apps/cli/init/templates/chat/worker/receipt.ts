@@ -6,28 +6,28 @@ import { checkExport, type Report, severityOf } from "@conclave/client/verify";
 import type { Order } from "./order_store.ts";
 import { DISTANCE_MAX, widen } from "./receipt_range.ts";
 
+/** How long after the "Yes" a receipt waits for a cited post to be certified. A member may have abandoned that post. */
+const WAIT_MS_MAX = 60_000;
+
+/** The maximum size of a receipt. A row holds 2 MB, which only long posts in the largest groups can exceed. */
+const BYTES_MAX = 1_900_000;
+
 /**
- * Returns the receipt, and the warnings that the verify page would show for it. Returns `undefined` while a post that
- * the receipt needs is not certified yet.
+ * Returns the receipt, and the kinds of warnings that make it unusable. Returns `undefined` while it waits for a post.
  *
  * @throws if the Registry is unreachable.
  */
 export async function createReceipt(endpoint: Endpoint, order: Order, signal: AbortSignal) {
-  const { conversation, proposalPosition, yesPosition } = order;
-  const uncertified = endpoint.state.posts;
+  const { conversation, proposalPosition, yesPosition, approvedAt } = order;
   const nearby = { after: Math.max(yesPosition - DISTANCE_MAX, 0), limit: 2 * DISTANCE_MAX + 1, signal };
   const { entries } = await endpoint.history(conversation, nearby);
-  const posts = entries.map(({ hash, position, content }) => ({
-    hash,
-    position,
-    context: readContent(content).context,
-  }));
-  const { from, to, absent } = widen({ from: proposalPosition, to: yesPosition }, posts);
-  if (uncertified.some(({ address, hash }) => address === conversation && absent.includes(hash))) return undefined;
+  const posts = entries.map((entry) => ({ ...entry, context: readContent(entry.content).context }));
+  const { from, to, isMissingPost } = widen({ from: proposalPosition, to: yesPosition }, posts);
+  if (isMissingPost && Date.now() < approvedAt + WAIT_MS_MAX) return undefined;
 
   const { file } = await endpoint.excerpt(conversation, { from, to, signal });
   const report = await checkExport(file, { key: await endpoint.registryKey(), wasm, signal });
-  return { file: await file.arrayBuffer(), warnings: warningsOf(report) };
+  return { file: await file.arrayBuffer(), warnings: file.size > BYTES_MAX ? ["too-large"] : warningsOf(report) };
 }
 
 /** Returns the kinds of warnings in a report. One about a name is ignored, because it would block that user forever. */

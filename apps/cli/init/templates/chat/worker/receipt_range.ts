@@ -8,6 +8,7 @@ export const DISTANCE_MAX = 20;
 interface Entry {
   hash: string;
   position: number;
+  author: string;
   context: PostContext | undefined;
 }
 
@@ -19,20 +20,26 @@ interface Range {
 
 /**
  * Widens `range` until it includes every post among `entries` that its posts cite, because a receipt without them would
- * carry a warning. For example, a quick "Yes" cites the posts that were on the screen but not yet certified.
+ * carry a warning. For example, a quick "Yes" lists the posts that were on the screen but not yet certified.
  *
- * `absent` lists the cited posts that are not among `entries`, or are too far away to include.
+ * `isMissingPost` says that a listed post is not among `entries`, perhaps because it is still uncertified.
  */
-export function widen(range: Range, entries: readonly Entry[]): Range & { absent: string[] } {
+export function widen(range: Range, entries: readonly Entry[]): Range & { isMissingPost: boolean } {
   const included = entries.filter(({ position }) => range.from <= position && position <= range.to);
-  const absent = included.flatMap(citedBy).filter((cited) => !included.some(({ hash }) => hash === cited));
-  const positions = entries.filter(({ hash }) => absent.includes(hash)).map(({ position }) => position);
-  const wider = { from: Math.min(range.from, ...positions), to: Math.max(range.to, ...positions) };
-  return positions.length > 0 && wider.to - wider.from <= DISTANCE_MAX ? widen(wider, entries) : { ...range, absent };
+  const cited = entries.filter((entry) => included.some((post) => cites(post, entry))).map(({ position }) => position);
+  const wider = { from: Math.min(range.from, ...cited), to: Math.max(range.to, ...cited) };
+  const distance = wider.to - wider.from;
+  if (distance > range.to - range.from && distance <= DISTANCE_MAX) return widen(wider, entries);
+  const isMissingPost = included.flatMap(listedBy).some((listed) => !entries.some(({ hash }) => hash === listed));
+  return { ...range, isMissingPost };
 }
 
-/** Returns the hashes that a post's context cites, except for its `after` post, which an excerpt may leave out. */
-function citedBy({ context }: Entry): string[] {
-  const { after, replyTo, announced = [], meanwhile = [] } = context ?? {};
-  return [...announced, ...meanwhile, ...(replyTo && replyTo !== after ? [replyTo] : [])];
+/** Returns the hashes of the uncertified posts that a post's author had been shown. */
+const listedBy = ({ context }: Entry) => [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
+
+function cites(post: Entry, { hash, author }: Entry): boolean {
+  // An excerpt may leave out the `after` post, even if it is also the one that is replied to.
+  if (hash === post.context?.replyTo && hash !== post.context.after) return true;
+  // Only a modified client lists its own posts, for example to get a later "I cancel that" into the receipt.
+  return author !== post.author && listedBy(post).includes(hash);
 }
