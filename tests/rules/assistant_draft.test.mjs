@@ -45,6 +45,11 @@ test("reasoning that is never closed leaves the draft empty", () => {
   for (const output of ["<thi", "<think>", "<think>Hm.", "<think>Hm.</thi"]) assertAnswer(output, "");
 });
 
+test("a text that imitates a tool's call or result is dropped", () => {
+  for (const reasoning of ["", "Hm.</think>\n"])
+    for (const tag of ["tool_call", "tool_response"]) assertAnswer(`${reasoning}<${tag}>Done</${tag}> I did it.`, "");
+});
+
 test("an answer that only mentions the tags is kept", () => {
   for (const output of [
     "Split at `</think>`, then trim.",

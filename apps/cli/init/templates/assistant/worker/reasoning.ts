@@ -1,11 +1,16 @@
 // Keeps a model's reasoning out of its answer. Most servers send the reasoning separately, but some leave it at the
 // start of the text, followed by `</think>`. The opening `<think>` is missing if the server put it in the prompt. The
 // AI SDK's `extractReasoningMiddleware` does not fit, because it must be told in advance which form to expect.
+//
+// A text that starts like a tool's call or result is dropped too. A small model copies that form from its prompt, and
+// would thereby report an outcome that never happened.
 
 import type { Draft } from "./draft.ts";
 
 const OPENING = "<think>";
 const CLOSING = "</think>";
+/** The start of `<tool_call>` and `<tool_response>`, which many chat templates put around a tool's messages. */
+const TOOL_TAG = "<tool_";
 
 // The places where a text merely mentions the closing tag. The first two need not be closed, so that the result does
 // not depend on how much of the text has arrived.
@@ -21,7 +26,7 @@ const CLOSING_OR_MENTION = new RegExp(
  * In `start` and `after-reasoning`, the text could still become an opening tag. `untagged` text is shown, but a closing
  * tag would retract it.
  */
-type Phase = "start" | "reasoning" | "after-reasoning" | "untagged" | "answer";
+type Phase = "start" | "reasoning" | "after-reasoning" | "untagged" | "answer" | "dropped";
 
 /** Appends a model's text to a draft, without the reasoning that precedes the answer. */
 export class ReasoningFilter {
@@ -37,6 +42,7 @@ export class ReasoningFilter {
   }
 
   write(delta: string): void {
+    if (this.#phase === "dropped") return;
     if (this.#phase === "answer") return this.#appendAnswer(delta);
     if (this.#phase === "start" || this.#phase === "after-reasoning")
       return this.#start((this.#text + delta).trimStart());
@@ -54,18 +60,19 @@ export class ReasoningFilter {
     }
   }
 
-  /** Stops the model once the draft is full. Untagged text cannot do that, because it may yet turn out to be reasoning. */
+  /** Stops the model once the draft is full. Untagged text does not, because it may turn out to be reasoning. */
   #appendAnswer(delta: string) {
     this.#draft.append(delta);
     if (this.#draft.isTruncated) this.#draft.end("cut-off");
   }
 
-  /** Holds back the first characters until it is clear whether they are the opening tag. */
+  /** Holds back the first characters until it is clear whether they are an opening tag. */
   #start(text: string) {
     this.#text = text;
-    if (OPENING.startsWith(text)) return;
+    if (OPENING.startsWith(text) || TOOL_TAG.startsWith(text)) return;
     const isTagged = text.startsWith(OPENING);
     if (isTagged) this.#phase = "reasoning";
+    else if (text.startsWith(TOOL_TAG)) this.#phase = "dropped";
     else this.#phase = this.#phase === "start" ? "untagged" : "answer";
     this.#text = "";
     this.#tail = "";
