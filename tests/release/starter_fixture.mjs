@@ -30,7 +30,8 @@ export class Starter {
 
   /** Starts the Worker, on the packages that the folder has. */
   async start(variables = {}) {
-    const machine = this.#machine;
+    // The fixture has no `package.json`, so link the Worker's only other dependency by name.
+    const machine = this.#machine.link("zod");
     machine.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
     Object.assign(machine.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
     this.#server = machine.spawn([
