@@ -260,8 +260,10 @@ describe("the quick start", () => {
     await press(away, "Notify me on this device");
     await away.getByRole("button", { name: "Stop notifying me" }).waitFor();
     await away.getByLabel("Person to chat with").fill(ANN);
-    await press(away, "Start chat");
-    await send(away, "Tell me when you are back");
+    await device.subscribeBy(away, async () => {
+      await press(away, "Start chat");
+      await send(away, "Tell me when you are back");
+    });
     await showsCertified(away, "Tell me when");
     await device.goAway(away);
 

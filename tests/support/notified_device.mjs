@@ -5,6 +5,17 @@
 import { chromium } from "playwright-core";
 import { LAUNCH } from "./browser.mjs";
 import { SOON_MS, until } from "./until.mjs";
+import { decode } from "./wire.mjs";
+
+/** The length of the header that precedes a gRPC-Web message. */
+const FRAME_HEADER_BYTES = 5;
+
+/** Returns whether `request` adds a push subscription for a conversation, whose topic starts with the byte 0. */
+function subscribesToConversation(request) {
+  if (!request.url().endsWith("/UpdateSubscriptions")) return false;
+  const body = request.postDataBuffer().subarray(FRAME_HEADER_BYTES);
+  return decode("xmtp.backend.v1.UpdateSubscriptionsRequest", body).adds.some(({ topic }) => topic[0] === 0);
+}
 
 export class NotifiedDevice {
   #origin;
@@ -46,6 +57,14 @@ export class NotifiedDevice {
       ({ versions }) => (this.#registrationId ??= versions[0]?.registrationId),
     );
     await this.#devtools.send("ServiceWorker.enable");
+  }
+
+  /**
+   * Runs `join`, which makes `page` start or accept a conversation, and waits for its push subscription. The page
+   * subscribes in the background, so closing it any earlier would leave the device without pushes.
+   */
+  async subscribeBy(page, join) {
+    await Promise.all([page.waitForResponse((response) => subscribesToConversation(response.request())), join()]);
   }
 
   /** Closes the app's page, which must have enabled push. */
