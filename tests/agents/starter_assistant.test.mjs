@@ -182,7 +182,7 @@ describe("a receipt", () => {
     const { verdict, headline, advice, messages } = await reportOn(phone, { hash: id });
     assert.equal(verdict, "open-ended");
     assert.match(headline, /signed by assistant and gus@example\.org/);
-    assert.match(advice.at(-1), /^Signed no later than /);
+    assert.match(advice[0], /signed no later than /);
     assert.deepEqual(
       messages.map(({ parts, marks }) => [parts[0].text.replace(/A-\d+/, "A"), marks.map(({ kind }) => kind)]),
       [

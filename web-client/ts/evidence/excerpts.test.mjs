@@ -12,7 +12,7 @@ import { explainExport } from "./wording.ts";
 
 const TIME = "2026-10-21T12:00:00Z";
 const LEFT_OUT = "Earlier and later messages are left out, and can change what these mean.";
-const DATED = `Signed no later than ${timeText(TIME)}, by the server's clock.`;
+const SCOPE = `${LEFT_OUT} The messages shown were signed no later than ${timeText(TIME)}, by the server's clock.`;
 
 const hash = (number) => `pit_${String(number).padStart(43, "0")}`;
 /** The hash of a post that was announced, but then replaced or withdrawn. */
@@ -80,7 +80,7 @@ for (const [name, context] of [
       headline,
       /^These 2 messages, in this order, are signed by .*\bann\b.*, but the file is only an excerpt$/,
     );
-    assert.deepEqual(advice, [LEFT_OUT, DATED]);
+    assert.deepEqual(advice, [SCOPE]);
     assert.deepEqual(kinds, [["left-out"], []]);
     assert.equal(messages[0].marks[0].text, "May answer a message that is not in this excerpt.");
     assert.equal(messages[1].repliesTo.title, "In reply to message 1, from shop");
@@ -103,9 +103,10 @@ for (const [name, context, kinds, verdict] of [
   ],
   ["was shown other posts", { after: hash(1), otherPosts: true }, ["other-posts"], "partial"],
 ]) {
-  test(`the verdict box of an excerpt points to a reply that ${name}`, () => {
+  test(`the verdict box of an excerpt keeps its date, and points to a reply that ${name}`, () => {
     const explained = receipt([ANN, context], [SHOP, { after: hash(3) }]);
     assert.deepEqual([explained.kinds[1], explained.verdict], [kinds, verdict]);
+    assert.equal(explained.advice[0], SCOPE);
     assert.match(explained.advice[1], /the (note|warning) on message 2\b/);
   });
 }
@@ -123,7 +124,7 @@ test("the finding on a receipt's order does not suggest that messages crossed", 
 
 test("an excerpt that starts with the first post is grey too, and has no `left-out` note", () => {
   const { verdict, headline, advice, kinds, findings } = report(excerptOf(historyOf(REQUEST, PROPOSAL, YES), 0));
-  assert.deepEqual([verdict, advice, kinds], ["open-ended", [LEFT_OUT, DATED], [[], [], []]]);
+  assert.deepEqual([verdict, advice, kinds], ["open-ended", [SCOPE], [[], [], []]]);
   assert.match(headline, /, but the file is only an excerpt$/);
   assert.match(findings[0].answer, /it is an excerpt$/);
 });
@@ -140,10 +141,9 @@ test("the verdict box says that a member who signed nothing in an excerpt may ne
   const history = historyOf(REQUEST, PROPOSAL, YES);
   const adviceFrom = (from) => report(excerptOf(history, from, 2, [SHOP, ANN, EVE])).advice;
   assert.deepEqual(adviceFrom(1), [
-    `${LEFT_OUT} Nothing here is signed by eve, who may never have joined the conversation.`,
-    DATED,
+    `${SCOPE} No message here is signed by eve, who may never have joined the conversation.`,
   ]);
-  assert.deepEqual(adviceFrom(0), [LEFT_OUT, DATED]);
+  assert.deepEqual(adviceFrom(0), [SCOPE]);
 });
 
 test("a post's proof from version 0.7.0, which has no timestamp, is yellow", () => {

@@ -60,14 +60,21 @@ export function openEndText(result: VerifiedExport): string {
 }
 
 /**
- * Returns a line that says what an excerpt cannot show. Only a conversation's first post needs every member's
- * signature, so a file without that post does not prove that a member who signed nothing ever took part.
+ * Returns a line that says what an excerpt cannot show, and by when it was signed. Only a conversation's first post
+ * needs every member's signature, so a file without that post does not prove that a member who signed nothing ever took
+ * part.
  */
 function excerptText(result: VerifiedExport): string {
-  const leftOut = "Earlier and later messages are left out, and can change what these mean.";
+  const { fromFirstPost, existedBefore } = result;
   const nonSigners = result.members.filter(({ agent }) => reachOf(agent, result) === 0);
-  if (result.fromFirstPost || nonSigners.length === 0) return leftOut;
-  return `${leftOut} Nothing here is signed by ${whoText(nonSigners, result)}, who may never have joined the conversation.`;
+  const sentences = ["Earlier and later messages are left out, and can change what these mean."];
+  if (existedBefore)
+    sentences.push(`The messages shown were signed no later than ${timeText(existedBefore)}, by the server's clock.`);
+  if (!fromFirstPost && nonSigners.length > 0)
+    sentences.push(
+      `No message here is signed by ${whoText(nonSigners, result)}, who may never have joined the conversation.`,
+    );
+  return sentences.join(" ");
 }
 
 /**
@@ -82,16 +89,6 @@ export function completenessText(result: VerifiedExport): string {
   // The other members could have replaced anything that a member wrote after the last post that it signed.
   const isUnsigned = silent.some(({ agent }) => reachOf(agent, result) < result.posts.length);
   return `${isUnsigned ? "Some" : "Later"} messages may be missing. ${request}`;
-}
-
-/**
- * Returns a line that dates an excerpt's messages, or `undefined` for any other file. A whole export is dated by its
- * members' confirmations, which an excerpt lacks.
- */
-export function excerptDateText({ isExcerpt, existedBefore }: VerifiedExport): string | undefined {
-  return isExcerpt && existedBefore
-    ? `Signed no later than ${timeText(existedBefore)}, by the server's clock.`
-    : undefined;
 }
 
 /**

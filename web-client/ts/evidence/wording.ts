@@ -9,7 +9,7 @@ import { doubtsOf, doubtsText } from "./doubts.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import type { Doubt, Finding } from "./finding.js";
 import { findingsOf } from "./findings.js";
-import { cautionText, completenessText, excerptDateText, provenText } from "./headline.js";
+import { cautionText, completenessText, provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";
 import type { Repair } from "./restore.js";
@@ -19,10 +19,7 @@ import { severityOf } from "./severity.js";
 export interface Explanation {
   /** What the file proves, or why it is not valid. Show it in the verdict's colour, together with `advice`. */
   readonly headline: string;
-  /**
-   * One or two lines that say whether the file is complete, and what to do or read before relying on it. If an excerpt
-   * needs no such caution, the last line gives its date.
-   */
+  /** One or two lines that say whether the file is complete, and what to do or read before relying on it. */
   readonly advice: readonly string[];
   /**
    * One short line that says who vouches for the members' names. Show it between `advice` and the messages, whatever
@@ -138,8 +135,7 @@ function adviceOf(result: VerifiedExport, messages: readonly ReportedMessage[], 
     messages,
     doubts.filter((doubt) => severityOf([doubt]) === "warning"),
   );
-  const last = caution ?? excerptDateText(result);
-  return [completenessText(result), ...(last === undefined ? [] : [last])];
+  return [completenessText(result), ...(caution === undefined ? [] : [caution])];
 }
 
 function technicalText(line: number, reason: string): string {
