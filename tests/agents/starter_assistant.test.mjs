@@ -377,6 +377,14 @@ describe("a failure", () => {
     assert.equal(purchase.attempts, attempts);
   });
 
+  test("an order ends after an hour even if its action can no longer be resolved without an error", async () => {
+    await using pat = await deviceOf("pat");
+    const { yes } = await approveRefund(pat, 503);
+    await retryLater(pat, yes, MINUTE_MS, /taking longer/);
+    await call("breakOrder", yes.hash);
+    await retryLater(pat, yes, HOUR_MS, /^Outcome unknown: .*within an hour/s);
+  });
+
   test("no order is kept if its timer cannot be set, or if the user already has three in progress", async () => {
     await using pia = await deviceOf("pia");
     const proposal = await say(pia, "order tea");

@@ -72,6 +72,11 @@ export class Assistant extends RealAssistant {
     this.ctx.storage.sql.exec("UPDATE orders SET description = 'An older wording' WHERE id = ?", id);
   }
 
+  /** Makes the app's code throw whenever it resolves an order's action. */
+  breakOrder(id) {
+    this.ctx.storage.sql.exec("UPDATE orders SET proposal = 'null' WHERE id = ?", id);
+  }
+
   setRegistryDown(isDown) {
     isRegistryDown = isDown;
   }

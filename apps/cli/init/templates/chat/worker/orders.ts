@@ -96,7 +96,7 @@ export class Orders {
     const order = this.#store.get(id);
     if (!order) return;
     if (!isPending(order.status)) return this.#post(context, order, id, outcomePost(order));
-    // Waiting for as long as the order is old doubles the pause after each attempt.
+    // Exponential backoff: each pause equals the order's age.
     const ageMs = Date.now() - order.approvedAt;
     const pauseMs = Math.min(Math.max(ageMs, RETRY_MS.shortest), RETRY_MS.longest);
     await this.#agent.setTimer(name, Math.min(Date.now() + pauseMs, deadlineOf(order)));
@@ -107,10 +107,11 @@ export class Orders {
   async #advance(id: string, context: TimerContext): Promise<void> {
     const order = this.#store.get(id);
     if (!order || !isPending(order.status)) return;
+    // Check the deadline first, so that it also ends an order whose schema or `describe` throws.
+    if (Date.now() >= deadlineOf(order)) return this.#giveUp(order, "I could not finish this within an hour.");
     const action = resolveAction(JSON.parse(order.proposal));
     if (action?.description !== order.description)
       return this.#giveUp(order, "The app has changed since you approved this.");
-    if (Date.now() >= deadlineOf(order)) return this.#giveUp(order, "I could not finish this within an hour.");
     if (order.status === "approved") await this.#storeReceipt(order, context);
     if (this.#store.get(id)?.status === "running") await this.#run(order, action.run, context);
   }
@@ -133,7 +134,7 @@ export class Orders {
     if (warnings.length === 0) return this.#store.start(order.id, file);
     console.warn(`Cancelled the order ${order.id}, because its receipt has these warnings: ${warnings.join(", ")}`);
     if (warnings.includes("inactive-signer")) this.#store.finish(order.id, "cancelled", INACTIVE_MEMBER);
-    else this.#giveUp(order, "The receipt would not prove your approval, because a message in it has a warning.");
+    else this.#giveUp(order, "The receipt had a warning, so it would not prove your approval.");
   }
 
   async #run({ id, user }: Order, run: (context: ActionContext) => Promise<void>, context: TimerContext) {

@@ -19,8 +19,8 @@ interface Question {
  */
 const keyOf = (user: string, conversation = "") => `question:${encodeURIComponent(user)}:${conversation}`;
 
-/** Returns the names of an action's terms, in the order of its schema. */
-export const termNamesOf = (action: string) => Object.keys(ACTIONS[action].terms.shape);
+/** Returns the names of an action's terms, in the order of its schema. An unknown action has none. */
+export const termNamesOf = (action: string) => Object.keys(ACTIONS[action]?.terms?.shape ?? {});
 
 /** Looks up a proposal's action and validates its terms. Returns `undefined` if either is invalid. */
 export function resolveAction({ action: name, terms }: Proposal) {

@@ -6,7 +6,7 @@ import { checkExport, type Report, severityOf } from "@conclave/client/verify";
 import type { Order } from "./order_store.ts";
 import { DISTANCE_MAX, widen } from "./receipt_range.ts";
 
-/** How long after the "Yes" a receipt waits for a cited post to be certified. A member may have abandoned that post. */
+/** How long after the "Yes" a receipt waits for a listed post to be certified. Its author may have abandoned it. */
 const WAIT_MS_MAX = 60_000;
 
 /** The maximum size of a receipt. A row holds 2 MB, which only long posts in the largest groups can exceed. */
