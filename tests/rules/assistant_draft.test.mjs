@@ -30,6 +30,14 @@ test("reasoning is dropped with or without its opening tag, and does not use up 
     "The user typed a ` character.",
     "First.</think>\n<think>Second.",
     "```\na\n```\n",
+    "1. ```js\n   run()\n   ```\nSecret.\n",
+    "Draft:\n```c++\nrun()```\nSecret.\n",
+    "Wrap it in ```python\n",
+    "Start with ```json and end with ```\n",
+    'The user typed "`" by mistake.',
+    'The user said "hi"',
+    "Run `ls`",
+    "The tag `</think>` ends it. ".repeat(100),
     "中".repeat(11_000),
   ];
   for (const opening of ["", "<think>", "\n<think>"])
@@ -48,12 +56,15 @@ test("reasoning that is never closed leaves the draft empty", () => {
 test("a text that imitates a tool's call or result is dropped", () => {
   for (const reasoning of ["", "Hm.</think>\n"])
     for (const tag of ["tool_call", "tool_response"]) assertAnswer(`${reasoning}<${tag}>Done</${tag}> I did it.`, "");
+  assertAnswer("<tool_call> is not needed here.</think>Hello", "Hello");
 });
 
 test("an answer that only mentions the tags is kept", () => {
   for (const output of [
+    "<tool_name> is a placeholder.",
     "Split at `</think>`, then trim.",
     "Like this:\n```xml\n<think>\nHm.\n</think>\n```\nThat is all.",
+    "```js\ntext.split('</think>');\n```",
     "It goes between <think> and </think>.",
     "<thead> starts a table's header.",
   ])

@@ -2,55 +2,50 @@
 // start of the text, followed by `</think>`. The opening `<think>` is missing if the server put it in the prompt. The
 // AI SDK's `extractReasoningMiddleware` does not fit, because it must be told in advance which form to expect.
 //
-// A text that starts like a tool's call or result is dropped too. A small model copies that form from its prompt, and
-// would thereby report an outcome that never happened.
+// Text that starts like a tool's call or result is treated as reasoning too. A small model copies that form from its
+// prompt, and would thereby report an outcome that never happened.
 
 import type { Draft } from "./draft.ts";
 
-const OPENING = "<think>";
+/** The tags that start text not meant for the user. Many chat templates put a tool's messages in the last two. */
+const OPENINGS = ["<think>", "<tool_call>", "<tool_response>"];
 const CLOSING = "</think>";
-/** The start of `<tool_call>` and `<tool_response>`, which many chat templates put around a tool's messages. */
-const TOOL_TAG = "<tool_";
 
-// The places where a text merely mentions the closing tag. The first two need not be closed, so that the result does
-// not depend on how much of the text has arrived.
-const CODE_BLOCK = /^ *```[^]*?(?:^ *```|(?![^]))/;
-const INLINE_CODE = /(?<![\w`])`(?![`\s])[^`\n]*`?/;
-const PAIR_OF_TAGS = /<think>[^<\n]*<\/think>/;
-const CLOSING_OR_MENTION = new RegExp(
-  [CODE_BLOCK.source, INLINE_CODE.source, PAIR_OF_TAGS.source, CLOSING].join("|"),
-  "gm",
-);
+/**
+ * The endings of the text before a closing tag that show that it is only mentioned: an opening quotation mark, or an
+ * opening tag that is on the same line or starts an earlier one. Any other closing tag counts, even in a code block,
+ * because reasoning often has unbalanced fences, and signing it is worse than losing the start of an answer.
+ */
+const BEFORE_MENTION = [/(?<![^\s([])[`'"]$/, /<think>[^<\n]*$/, /\n *<think>[^<]*$/];
+
+/** How many characters before a closing tag are examined. */
+const LOOKBEHIND = 500;
 
 /**
  * In `start` and `after-reasoning`, the text could still become an opening tag. `untagged` text is shown, but a closing
  * tag would retract it.
  */
-type Phase = "start" | "reasoning" | "after-reasoning" | "untagged" | "answer" | "dropped";
+type Phase = "start" | "reasoning" | "after-reasoning" | "untagged" | "answer";
 
 /** Appends a model's text to a draft, without the reasoning that precedes the answer. */
 export class ReasoningFilter {
   readonly #draft: Draft;
   #phase: Phase = "start";
-  /** The text that is or may be reasoning, without the opening tag. */
+  /** The end of the text that is or may be reasoning, without the opening tag. */
   #text = "";
-  /** The end of that text, where a closing tag may have begun. */
-  #tail = "";
 
   constructor(draft: Draft) {
     this.#draft = draft;
   }
 
   write(delta: string): void {
-    if (this.#phase === "dropped") return;
     if (this.#phase === "answer") return this.#appendAnswer(delta);
     if (this.#phase === "start" || this.#phase === "after-reasoning")
       return this.#start((this.#text + delta).trimStart());
 
-    this.#text += delta;
-    const recent = this.#tail + delta;
-    this.#tail = recent.slice(1 - CLOSING.length);
-    const answer = recent.includes(CLOSING) ? textAfterReasoning(this.#text) : undefined;
+    const text = this.#text + delta;
+    const answer = textAfterReasoning(text, this.#text.length - CLOSING.length + 1);
+    this.#text = text.slice(-(LOOKBEHIND + CLOSING.length));
     if (answer !== undefined) {
       if (this.#phase === "untagged") this.#draft.clear();
       this.#phase = "after-reasoning";
@@ -60,7 +55,7 @@ export class ReasoningFilter {
     }
   }
 
-  /** Stops the model once the draft is full. Untagged text does not, because it may turn out to be reasoning. */
+  /** Stops the model once the draft is full. Untagged text is not cut off here, because it may be reasoning. */
   #appendAnswer(delta: string) {
     this.#draft.append(delta);
     if (this.#draft.isTruncated) this.#draft.end("cut-off");
@@ -69,18 +64,20 @@ export class ReasoningFilter {
   /** Holds back the first characters until it is clear whether they are an opening tag. */
   #start(text: string) {
     this.#text = text;
-    if (OPENING.startsWith(text) || TOOL_TAG.startsWith(text)) return;
-    const isTagged = text.startsWith(OPENING);
-    if (isTagged) this.#phase = "reasoning";
-    else if (text.startsWith(TOOL_TAG)) this.#phase = "dropped";
+    if (OPENINGS.some((tag) => tag.startsWith(text))) return;
+    const opening = OPENINGS.find((tag) => text.startsWith(tag));
+    if (opening) this.#phase = "reasoning";
     else this.#phase = this.#phase === "start" ? "untagged" : "answer";
     this.#text = "";
-    this.#tail = "";
-    this.write(isTagged ? text.slice(OPENING.length) : text);
+    this.write(text.slice(opening?.length));
   }
 }
 
-function textAfterReasoning(text: string): string | undefined {
-  const closing = text.matchAll(CLOSING_OR_MENTION).find(([match]) => match === CLOSING);
-  return closing && text.slice(closing.index + CLOSING.length);
+/** Returns the text after the first closing tag that starts at `from` or later and is not just a mention. */
+function textAfterReasoning(text: string, from: number): string | undefined {
+  for (let index = text.indexOf(CLOSING, from); index >= 0; index = text.indexOf(CLOSING, index + 1)) {
+    const before = text.slice(Math.max(index - LOOKBEHIND, 0), index);
+    if (!BEFORE_MENTION.some((ending) => ending.test(before))) return text.slice(index + CLOSING.length);
+  }
+  return undefined;
 }
