@@ -17,7 +17,10 @@ const PREFIX = "conclave.attempts.";
 
 /** The number of crashes allowed before backoff starts, since a deploy also resets the object. */
 const CRASHES_TOLERATED = 2;
-/** The number of crashes that makes a message a suspect. Above `CRASHES_TOLERATED`, innocent ones would back off. */
+/**
+ * The number of crashes that makes a message a suspect. It must not exceed `CRASHES_TOLERATED`, or innocent messages
+ * would be backed off together with the poison message.
+ */
 const CRASHES_UNTIL_SUSPECT = 2;
 const WAIT_MS = { first: 600_000, longest: DAY_MS };
 
