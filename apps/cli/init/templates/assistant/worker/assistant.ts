@@ -4,11 +4,20 @@ import type { Endpoint, Message, UserAddress } from "@conclave/client";
 import { AgentObject, type MessageContext, type Reply, type TimerContext } from "@conclave/client/cloudflare";
 import { Draft } from "./draft.ts";
 import { configuredModel, generate, isRejection, isTemporary, mayRefusePictures, type Model } from "./model.ts";
-import { readChoice } from "./order_posts.ts";
+import { PRESS_A_BUTTON, readChoice } from "./order_posts.ts";
 import { OrderStore } from "./order_store.ts";
 import { Orders } from "./orders.ts";
 import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
-import { isNewChat, readAround, readTurns, REJECTED, supersedes, toMessages, type Turn } from "./prompt.ts";
+import {
+  isNewChat,
+  isTypedChoice,
+  readAround,
+  readTurns,
+  REJECTED,
+  supersedes,
+  toMessages,
+  type Turn,
+} from "./prompt.ts";
 import { Proposals } from "./proposals.ts";
 
 /**
@@ -99,7 +108,10 @@ export class Assistant extends AgentObject<Env> {
     try {
       const { before, later } = await readAround(endpoint, message);
       if (later.some(supersedes)) return undefined;
-      const calls = await this.#write(endpoint, model, await readTurns(endpoint, before, message), draft);
+      const turns = await readTurns(endpoint, before, message);
+      // The model might claim to have acted, or replace the proposal that the user meant to answer.
+      if (isTypedChoice(turns)) return PRESS_A_BUTTON;
+      const calls = await this.#write(endpoint, model, turns, draft);
       const proposal = calls.find(Boolean);
       if (!proposal || draft.ending) return replyOf(draft);
       // A proposal is posted without the model's text, so the user's "Yes" covers only the action's terms.
@@ -163,5 +175,7 @@ function replyOf({ text, ending }: Draft): Reply {
   if (ending === "superseded") return undefined;
   if (ending === "stopped") return `${text}\n\n[Stopped]`.trim();
   if (ending === "cut-off") return `${text}\n\n[This answer was cut off]`.trim();
-  return text.trim() || "Sorry, the model did not give a usable answer. Please try again.";
+  if (text.trim()) return text.trim();
+  console.warn("The model's answer had no valid tool call, and no text other than reasoning or a tool's tags");
+  return "Sorry, the model did not give a usable answer. Please try again.";
 }

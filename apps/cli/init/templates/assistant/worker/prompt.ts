@@ -12,28 +12,28 @@ import {
 } from "@conclave/client";
 import type { ModelMessage } from "ai";
 import { toolNameOf } from "./model.ts";
-import { type Proposal, readChoice, readProposal } from "./order_posts.ts";
+import { PRESS_A_BUTTON, type Proposal, readChoice, readProposal } from "./order_posts.ts";
 import type { Pictures } from "./pictures.ts";
 import { byteLength, truncate } from "./utf8.ts";
 
 /**
  * The limits on how much history the model reads in addition to the message that it is answering. They count UTF-8
- * bytes, which track tokens far better than characters do: 10,000 bytes are roughly 2,500 tokens of English, and more
- * in other scripts, but never over 10,000. Long posts are truncated so that they do not crowd out the rest.
+ * bytes, because a token is at least one byte in any script, so the history fits into a context of 8,192 tokens with
+ * room to spare. Long posts are truncated so that they do not crowd out the rest. Raise these for a larger context.
  */
-const HISTORY_MAX = { posts: 30, bytes: 10_000, bytesPerPost: 4_000 };
+const HISTORY_MAX = { posts: 30, bytes: 6_000, bytesPerPost: 2_800 };
 
 /** The reply sent when the provider rejects a prompt. */
 export const REJECTED = 'Sorry, the model did not accept that request. Please rephrase it, or press "New chat".';
 
-const UNANSWERED =
-  "The app showed the user a card with the buttons Yes and No. The user has not pressed one, so nothing has happened.";
+/** The tool's result for a proposal that the user has not answered. */
+const UNANSWERED = JSON.stringify({ button: null, outcome: "No button was pressed, so nothing has happened." });
 
 /**
- * The text that follows a tool's result, because some models reject a user's message directly after one. It is also
- * what the model should say to a typed "Yes", so it does no harm if the model imitates it.
+ * The text that follows a tool's result, because some models reject a user's message directly after one. It is true
+ * whatever the result, so it does no harm if the model imitates it.
  */
-const AFTER_RESULT = "Please use the buttons on the card. A typed answer does not count.";
+const AFTER_RESULT = "Only the buttons on a card can confirm an action.";
 
 /** One exchange: the posts that the agent answered together, and its reply. The last turn has no reply yet. */
 export interface Turn {
@@ -45,6 +45,12 @@ export interface Turn {
 
 /** Returns whether this is the post that the page's "New chat" button sends. */
 export const isNewChat = ({ content }: Post) => contentText(content) === "New chat";
+
+/** Returns whether the last turn is just a typed "yes" or "no" that follows an unanswered proposal. */
+export function isTypedChoice(turns: Turn[]): boolean {
+  const previous = turns.findLast(({ reply }) => reply && reply.text !== PRESS_A_BUTTON)?.reply;
+  return previous?.text === UNANSWERED && /^\s*(yes|no)[\s.!]*$/i.test(turns.at(-1)?.text ?? "");
+}
 
 /**
  * Reads the most recent posts and splits them around `message`. `before` contains the earlier posts by any author, and
@@ -83,7 +89,7 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
     const text = proposal ? await readResult(endpoint, message.address, before, post) : readContent(sent.content).text;
     const reply = { text: shorten(text), proposal };
     // Leave out turns that the provider rejected, or it would reject every later prompt too.
-    if (reply.text !== REJECTED) turns.push({ ...turnOf(posts, message), reply });
+    if (reply.text !== REJECTED) turns.push(answeredTurnOf(posts, message, reply));
     posts = [];
   }
   // The posts that are still unanswered count as history too, and take priority because they are the newest.
@@ -93,22 +99,23 @@ export async function readTurns(endpoint: Endpoint, before: Post[], message: Mes
   return [...answered, turnOf([...unanswered, message], message)];
 }
 
-/** Describes the buttons that were pressed on the proposal that answers `request`, and what the app did about them. */
+/**
+ * Describes the buttons that were pressed on the proposal that answers `request`, and what the app did about them. Each
+ * press is a line of JSON, because a small model repeats a sentence such as "The user pressed Yes" as its own answer.
+ */
 async function readResult(endpoint: Endpoint, address: Address, posts: Post[], request: Post): Promise<string> {
   const proposal = posts.find(
     ({ author, content }) => author === endpoint.address && readContent(content).context?.replyTo === request.hash,
   );
-  const sentences: string[] = [];
+  const presses: object[] = [];
   for (const post of posts) {
     const choice = readChoice(post);
     if (!choice || choice.replyTo !== proposal?.hash || post.author !== request.author) continue;
-    const outcome = await endpoint.findSent(address, post.hash);
-    sentences.push(
-      choice.isYes ? "The user pressed Yes, which is final." : "The user pressed No.",
-      outcome ? `The app reported: ${readContent(outcome.content).text}` : "The app is still working on it.",
-    );
+    const reply = await endpoint.findSent(address, post.hash);
+    const outcome = reply ? readContent(reply.content).text : "The app is still working on it.";
+    presses.push({ button: choice.isYes ? "Yes" : "No", isFinal: true, outcome });
   }
-  return sentences.join(" ") || UNANSWERED;
+  return presses.map((press) => JSON.stringify(press)).join("\n") || UNANSWERED;
 }
 
 const termsOf = (reply: Turn["reply"]) => (reply?.proposal ? JSON.stringify(reply.proposal) : "");
@@ -119,6 +126,12 @@ function turnOf(posts: Post[], message: Message): Turn {
     post === message ? contentText(post.content) : shorten(contentText(post.content)),
   );
   return { text: texts.join("\n\n"), files: posts.flatMap(({ content }) => readFiles(content)) };
+}
+
+/** Shortens the posts' joined text too, because a turn that exceeds the budget would leave the model no history. */
+function answeredTurnOf(posts: Post[], message: Message, reply: Turn["reply"]): Turn {
+  const { text, files } = turnOf(posts, message);
+  return { text: shorten(text), files, reply };
 }
 
 function shorten(text: string): string {

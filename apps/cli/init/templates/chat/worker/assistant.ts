@@ -3,7 +3,7 @@
 import { contentText, type Message, type UserAddress } from "@conclave/client";
 import { AgentObject, type MessageContext, type TimerContext } from "@conclave/client/cloudflare";
 import { ACTIONS } from "./actions.ts";
-import { type Proposal, readChoice } from "./order_posts.ts";
+import { PRESS_A_BUTTON, type Proposal, readChoice } from "./order_posts.ts";
 import { OrderStore } from "./order_store.ts";
 import { Orders } from "./orders.ts";
 import { Proposals, termNamesOf } from "./proposals.ts";
@@ -31,8 +31,7 @@ export class Assistant extends AgentObject<Env> {
     const text = contentText(message.content);
     const proposal = parseCommand(text);
     if (proposal) return this.#proposals.open(from, proposal, message);
-    // A typed "yes" or "no" does not identify a proposal, so it cannot answer one.
-    if (/^(yes|no)\b/i.test(text)) return "A typed reply does not count. To answer, press a button on the card.";
+    if (/^(yes|no)\b/i.test(text)) return PRESS_A_BUTTON;
 
     const words = text.match(/\S+/g)?.length ?? 0;
     return `We have both signed and stored your ${words === 1 ? "word" : `${words} words`}. Try "order a pizza".`;

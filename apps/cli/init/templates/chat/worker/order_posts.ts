@@ -6,6 +6,9 @@ import { type Content, contentText, type JsonValue, type Post, readContent } fro
 /** How long a proposal stays open for an answer. */
 export const OPEN_MS = 86_400_000;
 
+/** The reply to a typed "yes" or "no", which does not identify a proposal and so cannot answer one. */
+export const PRESS_A_BUTTON = "A typed reply does not count. To answer, press a button on the card.";
+
 /** An action from worker/actions.ts, with its terms. */
 export type Proposal = { action: string; terms: JsonValue };
 
