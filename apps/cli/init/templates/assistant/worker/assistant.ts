@@ -5,7 +5,6 @@ import { AgentObject, type MessageContext, type Reply, type TimerContext } from 
 import { Draft } from "./draft.ts";
 import { configuredModel, generate, isRejection, isTemporary, mayRefusePictures, type Model } from "./model.ts";
 import { PRESS_A_BUTTON, readChoice } from "./order_posts.ts";
-import { OrderStore } from "./order_store.ts";
 import { Orders } from "./orders.ts";
 import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
 import {
@@ -18,7 +17,6 @@ import {
   toMessages,
   type Turn,
 } from "./prompt.ts";
-import { Proposals } from "./proposals.ts";
 
 /**
  * The time limit for one answer. It is below the five-minute timeout of `onMessage`, so that a slow model's partial
@@ -33,9 +31,7 @@ const OUTAGE_MS_MAX = 3_600_000;
 const ONLY_ONE = "I can propose only one thing at a time, so please ask for the rest afterwards.";
 
 export class Assistant extends AgentObject<Env> {
-  readonly #proposals = new Proposals(this.ctx.storage.kv);
-  readonly #store = new OrderStore(this.ctx.storage.sql);
-  readonly #orders = new Orders(this.#proposals, this.#store, {
+  readonly #orders = new Orders(this.ctx.storage, {
     setTimer: (name, at) => this.setTimer(name, at),
     onError: (error, ids) => this.onError(error, ids),
   });
@@ -68,16 +64,15 @@ export class Assistant extends AgentObject<Env> {
 
   /** Called by `conclave operate erase-user`. */
   protected onErase(user: UserAddress) {
-    this.#proposals.erase(user);
-    this.#store.erase(user);
+    this.#orders.erase(user);
   }
 
   listOrders(user: UserAddress, before: string | null) {
-    return this.#store.list(user, before);
+    return this.#orders.list(user, before);
   }
 
   readReceipt(user: UserAddress, id: string) {
-    return this.#store.receipt(user, id);
+    return this.#orders.receipt(user, id);
   }
 
   /**
@@ -115,7 +110,7 @@ export class Assistant extends AgentObject<Env> {
       const proposal = calls.find(Boolean);
       if (!proposal || draft.ending) return replyOf(draft);
       // A proposal is posted without the model's text, so the user's "Yes" covers only the action's terms.
-      return this.#proposals.open(from, proposal, message, calls.length > 1 ? ONLY_ONE : undefined);
+      return this.#orders.propose(from, proposal, message, calls.length > 1 ? ONLY_ONE : undefined);
     } catch (error) {
       return draft.ending ? replyOf(draft) : await this.#apologiseOrRetry(endpoint, message, error);
     } finally {

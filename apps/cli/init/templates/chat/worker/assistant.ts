@@ -4,14 +4,11 @@ import { contentText, type Message, type UserAddress } from "@conclave/client";
 import { AgentObject, type MessageContext, type TimerContext } from "@conclave/client/cloudflare";
 import { ACTIONS } from "./actions.ts";
 import { PRESS_A_BUTTON, type Proposal, readChoice } from "./order_posts.ts";
-import { OrderStore } from "./order_store.ts";
 import { Orders } from "./orders.ts";
-import { Proposals, termNamesOf } from "./proposals.ts";
+import { termNamesOf } from "./proposals.ts";
 
 export class Assistant extends AgentObject<Env> {
-  readonly #proposals = new Proposals(this.ctx.storage.kv);
-  readonly #store = new OrderStore(this.ctx.storage.sql);
-  readonly #orders = new Orders(this.#proposals, this.#store, {
+  readonly #orders = new Orders(this.ctx.storage, {
     setTimer: (name, at) => this.setTimer(name, at),
     onError: (error, ids) => this.onError(error, ids),
   });
@@ -30,7 +27,7 @@ export class Assistant extends AgentObject<Env> {
 
     const text = contentText(message.content);
     const proposal = parseCommand(text);
-    if (proposal) return this.#proposals.open(from, proposal, message);
+    if (proposal) return this.#orders.propose(from, proposal, message);
     if (/^(yes|no)\b/i.test(text)) return PRESS_A_BUTTON;
 
     const words = text.match(/\S+/g)?.length ?? 0;
@@ -43,16 +40,15 @@ export class Assistant extends AgentObject<Env> {
 
   /** Called by `conclave operate erase-user`. */
   protected onErase(user: UserAddress) {
-    this.#proposals.erase(user);
-    this.#store.erase(user);
+    this.#orders.erase(user);
   }
 
   listOrders(user: UserAddress, before: string | null) {
-    return this.#store.list(user, before);
+    return this.#orders.list(user, before);
   }
 
   readReceipt(user: UserAddress, id: string) {
-    return this.#store.receipt(user, id);
+    return this.#orders.receipt(user, id);
   }
 }
 

@@ -4,9 +4,9 @@
 import { type Content, type Endpoint, type Message, type UserAddress, withContext } from "@conclave/client";
 import type { Reply, TimerContext } from "@conclave/client/cloudflare";
 import { type ActionContext, ActionFailure } from "./action.ts";
-import { type Choice, delayPost, isPending, outcomePost } from "./order_posts.ts";
-import type { Order, OrderStore } from "./order_store.ts";
-import { type Proposals, resolveAction } from "./proposals.ts";
+import { type Choice, delayPost, isPending, outcomePost, type Proposal } from "./order_posts.ts";
+import { type Order, OrderStore } from "./order_store.ts";
+import { Proposals, resolveAction } from "./proposals.ts";
 import { createReceipt } from "./receipt.ts";
 import { DISTANCE_MAX } from "./receipt_range.ts";
 
@@ -39,10 +39,29 @@ export class Orders {
   readonly #store: OrderStore;
   readonly #agent: Agent;
 
-  constructor(proposals: Proposals, store: OrderStore, agent: Agent) {
-    this.#proposals = proposals;
-    this.#store = store;
+  constructor({ kv, sql }: DurableObjectStorage, agent: Agent) {
+    this.#proposals = new Proposals(kv);
+    this.#store = new OrderStore(sql);
     this.#agent = agent;
+  }
+
+  /** Asks `from` to approve an action. See {@link Proposals.open}. */
+  propose(from: string, proposal: Proposal, request: Message, remark?: string): Reply {
+    return this.#proposals.open(from, proposal, request, remark);
+  }
+
+  list(user: UserAddress, before: string | null) {
+    return this.#store.list(user, before);
+  }
+
+  receipt(user: UserAddress, id: string) {
+    return this.#store.receipt(user, id);
+  }
+
+  /** Deletes `user`'s open proposals, orders and receipts. */
+  erase(user: UserAddress): void {
+    this.#proposals.erase(user);
+    this.#store.erase(user);
   }
 
   /** Handles a press of Yes or No. An accepted "Yes" gets no reply here, because the timer posts its outcome. */
