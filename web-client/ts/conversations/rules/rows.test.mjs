@@ -31,6 +31,9 @@ function rows(entries, pending = [], more = {}) {
   return [...new RowCache().rowsOf(inOrder(entries, pending), { ...facts, start: 0, arrivals: new Map(), ...more })];
 }
 
+const reportOf = (posts) =>
+  reportMessages({ verified: true, fromFirstPost: true, complete: [], states: [], members: [], posts });
+
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
 
 test("the rows keep the certified order, whatever times the posts claim, and the uncertified posts follow", () => {
@@ -49,14 +52,7 @@ test("a row has every field that the report shows of its post", () => {
     post("b"),
     post("c", { author: OWN, content: withContext("yes", { at: 7e11, after: hashOf("b"), replyTo: hashOf("a") }) }),
   );
-  const report = reportMessages({
-    verified: true,
-    fromFirstPost: true,
-    complete: [],
-    states: [],
-    members: [],
-    posts: entries,
-  });
+  const report = reportOf(entries);
   const shown = rows(entries);
   assert.deepEqual(
     shown.map(({ text }) => text),
@@ -84,14 +80,7 @@ test("a part in a form that Conclave no longer has is shown whole, as data, in a
     const data = { type: "data", value };
     const json = JSON.stringify(value);
     const entries = history(post("a", { content: [data] }), post("b", { content: [...textPart("Yes"), data] }));
-    const report = reportMessages({
-      verified: true,
-      fromFirstPost: true,
-      complete: [],
-      states: [],
-      members: [],
-      posts: entries,
-    });
+    const report = reportOf(entries);
     assert.deepEqual(
       rows(entries).map(({ text }) => text),
       [json, `Yes\n${json}`],
