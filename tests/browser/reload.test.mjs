@@ -14,7 +14,7 @@ import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
 /**
- * The number of pairs per side. A post takes 4 to 8 commits per member, and a recovery with a post 20 to 35.
+ * The number of pairs per side. A post takes 4 to 8 commits per member, and a recovery with a post 15 to 35.
  * It takes fewer if messages arrive together. More pairs cost more agents, and fewer cost more reloads.
  */
 const PAIRS = 10;
@@ -22,8 +22,11 @@ const PAIRS = 10;
 /** The minimum number of crash points per side for a meaningful test. No post takes fewer commits. */
 const PLACES_MIN = 3;
 
-/** The same for a recovery. It exceeds `PAIRS`, so a sweep that ends at the first reload fails. */
-const RECOVERY_PLACES_MIN = 16;
+/**
+ * The same for a recovery: one more than a sweep that ends at the first reload can reach. A higher minimum would test
+ * the machine's timing, which decides how many messages share a commit.
+ */
+const RECOVERY_PLACES_MIN = PAIRS + 1;
 
 /** Far more reloads than a recovery needs, unless each reload makes it start over. */
 const RELOADS_MAX = 10;
