@@ -34,7 +34,12 @@ async function run(/** @type {string[]} */ [name, ...words]) {
     return 1;
   }
   const subcommand = SUBCOMMANDS.get(name);
-  if (subcommand) return (await import(subcommand.module)).main(`conclave ${name}`, words);
+  if (subcommand) {
+    // Only the assembled package has `dist`, and only a repository checkout has `tools`.
+    if (process.getBuiltinModule("node:fs").existsSync(new URL("dist", import.meta.url)))
+      return (await import(subcommand.module)).main(`conclave ${name}`, words);
+    return (await import("./tools/run_in_checkout.mjs")).runInCheckout(name, subcommand.module, words);
+  }
   if (["--version", "-v", "-V"].includes(name)) {
     console.log((await import("./shared/package.mjs")).manifest.version);
     return 0;

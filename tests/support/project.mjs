@@ -6,7 +6,7 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { addClient } from "../../apps/cli/tools/client.mjs";
+import { addClient } from "../../apps/cli/tools/assemble.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { listen } from "./listen.mjs";
 

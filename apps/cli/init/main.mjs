@@ -6,7 +6,7 @@ import path from "node:path";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 import { copy, readJson, writeJson } from "../shared/files.mjs";
-import { built, manifest } from "../shared/package.mjs";
+import { manifest } from "../shared/package.mjs";
 import { newSecret } from "../shared/secrets.mjs";
 import { install, MANAGER } from "./install.mjs";
 import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
@@ -104,9 +104,6 @@ Templates:
     if (template === undefined) {
       throw new UsageFailure(`unknown template "${name}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
     }
-    // Fail early when run from an unbuilt checkout. Its package.json is not marked private, so the new app would
-    // otherwise try to install Conclave's packages from the npm registry.
-    built("runtime");
     if (fs.existsSync(path.resolve(folder)) && fs.readdirSync(path.resolve(folder)).some((name) => name !== ".git")) {
       throw new Failure(`${folder} is not empty; choose another name`);
     }

@@ -18,8 +18,8 @@ export function privateFolder(/** @type {string} */ name) {
 }
 
 /** Creates a temporary folder that only the current user can read and that is removed when the process exits. */
-export function scratchFolder() {
-  const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-"));
+export function scratchFolder(parent = os.tmpdir()) {
+  const folder = fs.mkdtempSync(path.join(parent, "conclave-"));
   process.once("exit", () => fs.rmSync(folder, { recursive: true, force: true }));
   return folder;
 }

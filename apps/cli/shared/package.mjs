@@ -1,9 +1,8 @@
-// Locates the contents of the installed package, which `tools/pack.mjs` assembles.
+// Locates the contents of the installed package, which `tools/assemble.mjs` puts together.
 
 /** @import { WorkerConfig } from "./runtime_config.mjs" */
 import fs from "node:fs";
 import path from "node:path";
-import { Failure } from "./failure.mjs";
 import { copy, readJson } from "./files.mjs";
 
 /** The folder of this package. */
@@ -25,17 +24,8 @@ export const NOTICES = "THIRD_PARTY_NOTICES.txt";
 /** The name of the user's folder of static files, which is also the URL path under which they are served. */
 export const APP = "app";
 
-/**
- * Returns the path of a build artefact in `dist`. Throws in a repository checkout, where `apps/cli` contains only
- * sources.
- */
-export function built(/** @type {string} */ name) {
-  const file = path.join(PACKAGE, "dist", name);
-  if (fs.existsSync(file)) return file;
-  throw new Failure(
-    "this copy of the command has not been built; run `cargo xtask release` and follow docs/quick-start.md",
-  );
-}
+/** Returns the path of a build artefact in `dist`. */
+export const built = (/** @type {string} */ name) => path.join(PACKAGE, "dist", name);
 
 /** Copies the built site into the folder `site` for a bundle, together with the user's app if there is one. */
 export function copySite(/** @type {string} */ site) {

@@ -11,14 +11,8 @@ import { parseArgs } from "node:util";
 import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, NOTICES, manifest } from "../shared/package.mjs";
-import { copyWorker } from "../shared/runtime_config.mjs";
-import { addClient } from "./client.mjs";
+import { assemble } from "./assemble.mjs";
 import { addRepository, repositoryIn } from "./repository.mjs";
-import { writeVerifyPage } from "./verify_module.mjs";
-import { readWranglerFile } from "./wrangler_file.mjs";
-
-/** The files and folders in `apps/cli` that are left out of the package. */
-const NOT_SHIPPED = ["tools", "tsconfig.json", "node_modules"];
 
 const { version, license } = manifest;
 const {
@@ -78,21 +72,7 @@ function packGateway(/** @type {string} */ argument) {
 
 function packCommand(/** @type {string[]} */ gateways) {
   const folder = scratchFolder();
-  for (const name of fs.readdirSync("apps/cli"))
-    if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
-  addClient(folder);
-  copy("target/site", path.join(folder, "dist/site"));
-  copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
-  // The site's third-party notices already include the client's.
-  const notices = ["edge", "target/site"].map((part) => fs.readFileSync(path.join(part, NOTICES), "utf8"));
-  fs.writeFileSync(path.join(folder, NOTICES), notices.join("\n"));
-
-  const { build, main, ...worker } = readWranglerFile();
-  const [entry] = copyWorker(main, path.join(folder, "dist/runtime"));
-  writeJson(path.join(folder, "dist/wrangler.json"), { ...worker, main: `runtime/${entry}` });
-
-  writeVerifyPage("target/site/verify/index.html", path.join(folder, "dist/verify_page.js"));
-
+  assemble(folder);
   // An unpublished package must not list the gateways as dependencies, because somebody else could own those names on
   // npm.
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));

@@ -1,0 +1,87 @@
+// Runs a subcommand in a repository checkout, where `apps/cli` has only sources and the build outputs are in `target`.
+//
+// The subcommand runs from a temporary installation of the package, so it needs no special cases for a checkout and
+// always uses the latest build. This file must load before `npm install` has run.
+
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import { pathToFileURL } from "node:url";
+import { archiveName } from "../init/release_folder.mjs";
+import { EXIT } from "../shared/command_line.mjs";
+import { scratchFolder } from "../shared/files.mjs";
+import { PACKAGE } from "../shared/package.mjs";
+import { GATEWAY_PACKAGE } from "../shared/programs.mjs";
+import { inCheckout } from "./checkout.mjs";
+
+const RELEASE = "target/packages";
+
+/**
+ * @typedef {object} Source A way to obtain the package in a checkout.
+ * @property {string[]} needs The paths that must exist, relative to the checkout's root.
+ * @property {string} remedy The command that creates them.
+ * @property {() => Promise<string>} install Provides the package, and resolves with its folder.
+ */
+
+/** @type {Source} */
+const FROM_SOURCES = { needs: ["node_modules"], remedy: "npm install", install: async () => PACKAGE };
+
+/** @type {Source} */
+const FROM_BUILD = {
+  needs: ["node_modules", "target/client-package", "target/site", "target/worker"],
+  remedy: "cargo xtask build",
+  async install() {
+    const folder = path.join(temporaryModules(), "conclave");
+    (await import("./assemble.mjs")).assemble(folder);
+    return folder;
+  },
+};
+
+/** @type {Source} */
+const FROM_RELEASE = {
+  needs: ["node_modules", path.join(RELEASE, archiveName("conclave"))],
+  remedy: "cargo xtask release",
+  async install() {
+    const modules = temporaryModules();
+    for (const name of ["conclave", GATEWAY_PACKAGE]) {
+      const cwd = path.join(modules, name);
+      fs.mkdirSync(cwd, { recursive: true });
+      execFileSync("tar", ["-xzf", inCheckout(RELEASE, archiveName(name)), "--strip-components=1"], { cwd });
+    }
+    return path.join(modules, "conclave");
+  },
+};
+
+/**
+ * The subcommands that do not run `FROM_BUILD`. `init` and `bundle` copy the build into something that gets deployed,
+ * so they must not use the quick builds of `cargo xtask dev`.
+ */
+const SOURCES = new Map([
+  ["operate", FROM_SOURCES],
+  ["init", FROM_RELEASE],
+  ["bundle", FROM_RELEASE],
+]);
+
+/**
+ * Runs the subcommand `name`, whose entry point is `module`, and resolves with its exit code. If the checkout lacks
+ * something that the subcommand needs, prints the command that creates it.
+ * @param {string} name @param {string} module @param {string[]} words
+ * @returns {Promise<number>}
+ */
+export async function runInCheckout(name, module, words) {
+  const { needs, remedy, install } = SOURCES.get(name) ?? FROM_BUILD;
+  const missing = needs.find((file) => !fs.existsSync(inCheckout(file)));
+  if (missing !== undefined) {
+    console.error(`error: this clone has no ${missing} yet; run \`${remedy}\` in it first`);
+    return EXIT.usage;
+  }
+  const { main } = await import(pathToFileURL(path.join(await install(), module)).href);
+  // The user's own `--from` comes later, and so overrides this one.
+  const defaults = name === "init" ? ["--from", inCheckout(RELEASE)] : [];
+  return main(`conclave ${name}`, [...defaults, ...words]);
+}
+
+/** Returns a temporary `node_modules` folder. It is inside the checkout, so that Node finds the dependencies there. */
+function temporaryModules() {
+  return path.join(scratchFolder(inCheckout("target")), "node_modules");
+}

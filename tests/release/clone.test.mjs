@@ -1,0 +1,68 @@
+// Tests `npx conclave` in a clone of the repository, before and after each kind of build.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, describe, test } from "node:test";
+import { GATEWAY_PROGRAM } from "../../apps/cli/shared/package.mjs";
+import { root } from "../support/project.mjs";
+import { RELEASE, UserMachine, finished, pressCtrlC, ready } from "../support/release.mjs";
+
+describe("the command in a clone", () => {
+  const user = new UserMachine();
+  // Unlike a user of the release, somebody who builds a clone has the usual tools, such as `tar`.
+  user.env.PATH = process.env.PATH;
+  after(() => user.stop());
+
+  /** Adds a file or folder of this checkout to the clone, as a link. */
+  function link(name, source = path.join(root, name)) {
+    fs.mkdirSync(path.dirname(user.file(name)), { recursive: true });
+    fs.symlinkSync(source, user.file(name));
+  }
+
+  // The command is a copy, because Node would follow a link and find this checkout's build.
+  fs.cpSync(path.join(root, "apps/cli"), user.file("apps/cli"), { recursive: true });
+  for (const name of ["apps/gateway", "edge", "web-client", "LICENSE", "wrangler.toml"]) link(name);
+
+  const start = (...words) => user.spawn([process.execPath, "apps/cli/conclave.mjs", ...words]);
+  const run = (code, ...words) => finished(start(...words), code);
+
+  async function assertAsksFor(build, subcommands) {
+    for (const name of subcommands)
+      assert.match(await run(2, name), new RegExp(`^error: [^\n]* run \`${build}\`[^\n]*$`, "m"), name);
+  }
+
+  test("says which command to run if the clone has not been built", async () => {
+    assert.match(await run(0, "--help"), /^Usage: conclave COMMAND/m);
+    await assertAsksFor("npm install", ["operate"]);
+    await assertAsksFor("cargo xtask build", ["dev", "deploy", "check", "verify"]);
+    await assertAsksFor("cargo xtask release", ["init", "bundle"]);
+  });
+
+  test("serves, operates, checks and verifies with what `cargo xtask dev` has built", async () => {
+    for (const name of ["node_modules", "target/client-package", "target/worker"]) link(name);
+    fs.cpSync(path.join(root, "target/site"), user.file("target/site"), { recursive: true });
+
+    const server = start("dev", "--fresh");
+    const url = await ready(server);
+    assert.match(await run(0, "operate", "status", "--url", url), /^Health check +passes/m);
+    await pressCtrlC(server);
+
+    assert.match(await run(1, "check", url), /no response from this address/);
+    user.write("empty.jsonl", "");
+    assert.match(await run(1, "verify", "empty.jsonl"), /^This file cannot be read as a conversation/m);
+    // Running wrangler would start a release build, so stop at the last check before it.
+    user.write("other.toml", 'name = "other"\nvars.CONCLAVE_IDENTIFIER = "other"');
+    assert.match(await run(1, "deploy", "--config", "other.toml"), /the binding .*ConclaveSequencer.* is missing/);
+    await assertAsksFor("cargo xtask release", ["init", "bundle"]);
+  });
+
+  test("creates an app and a bundle from the release, and leaves no copy of itself behind", async () => {
+    link("target/packages", RELEASE);
+    await run(0, "init", "app", "--no-install");
+    assert.match(JSON.parse(user.read("app/package.json")).dependencies.conclave, /^file:vendor\//);
+    await run(0, "bundle", "--var", "CONCLAVE_IDENTIFIER=chat.example.org");
+    assert.ok(fs.existsSync(user.file(`self-hosted/${GATEWAY_PROGRAM}`)));
+    assert.deepEqual(fs.readdirSync(user.file("target")), ["client-package", "packages", "site", "worker"]);
+  });
+});
