@@ -6,8 +6,10 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { after, before, beforeEach, describe, test } from "node:test";
+import { agentWarnings, checkAgent } from "../../apps/cli/operate/agent.mjs";
 import { Archive } from "../../apps/cli/operate/archive.mjs";
 import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
+import { AgentRoute } from "../../apps/cli/shared/agent_route.mjs";
 import { Failure } from "../../apps/cli/shared/failure.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";
@@ -87,6 +89,18 @@ describe("the commands that call the agent", () => {
       assert.equal(code, 3, stdout);
       assert.doesNotMatch(stdout, /successor|[^\P{C}\n]/u);
     }
+  });
+
+  test("an agent that the call does not get through to is unreachable, and is not called broken", async () => {
+    onRoute = () => refusal(401, "unauthenticated");
+    const { stdout } = await run("status");
+    assert.match(stdout, /^Agent +could not be reached$[^]*^warning: your agent could not be reached: /m);
+    assert.doesNotMatch(stdout, /not working/);
+
+    // The command would retry an outage for 15 seconds, so this uses a route that does not retry.
+    onRoute = () => [503];
+    const health = await checkAgent(new AgentRoute(url, "a-token"));
+    assert.match(agentWarnings(health).join(), /^your agent could not be reached: .*HTTP 503/);
   });
 
   test("an app that turns away every unknown path passes `status`, `backup` and `restore`", async () => {

@@ -61,6 +61,8 @@ test("a failure without an answer is read by its step", () => {
     ["stream", "cut", "stream-cut"],
     ["socket", "unopened", "no-socket"],
     ["socket", "cut", "stream-cut"],
+    ["agent", "agent-fails", "agent-fails"],
+    ["agent", "agent-unreachable", "agent-unreachable"],
     ["webhook", "late", "agent-asleep"],
     ["webhook", "unknown-agent", "unknown-agent"],
     ["webhook", "invalid-file", "unknown"],

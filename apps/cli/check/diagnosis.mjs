@@ -189,6 +189,13 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
       advice: "Run `npx conclave operate status` with this address as --url to see how to fix it.",
     };
   }
+  if (code === "agent-unreachable") {
+    return {
+      fault: "agent-unreachable",
+      problem: "Your agent could not be reached, so its health is unknown.",
+      advice: "Check CONCLAVE_OPERATOR_TOKEN and the Worker's log, and then run the check again.",
+    };
+  }
   if (code === "unknown-agent" && step === "webhook") {
     return {
       fault: "unknown-agent",

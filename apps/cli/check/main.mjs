@@ -126,6 +126,7 @@ function agentStep(url, token) {
     const { state, problem } = await checkAgent(new AgentRoute(url, token));
     if (state === "no-route") throw new Skip("no `routeOperator` route found");
     if (state === "fails") throw new Fault("agent-fails", String(problem));
+    if (state === "unreachable") throw new Fault("agent-unreachable", String(problem));
     return "the agent opens and is listed in the Registry";
   }
   return { name: "agent", needs: "reach", run };

@@ -8,10 +8,11 @@ import { quoted } from "../shared/terminal.mjs";
 
 /**
  * @typedef {object} AgentHealth
- * @property {"works" | "fails" | "no-route"} state `no-route` means that the Worker has no agent, or does not expose it
- *   to the operator.
- * @property {string} [problem] Why the agent is failing.
- * @property {string[]} advice What the operator should do about the failure.
+ * @property {"works" | "fails" | "unreachable" | "no-route"} state `fails` means that the agent itself reported a
+ *   problem. `unreachable` means that the call did not get through to it, so its health is unknown. `no-route` means
+ *   that the Worker has no agent, or does not expose it to the operator.
+ * @property {string} [problem] Why the agent is failing or unreachable.
+ * @property {string[]} advice What the operator should do about the problem.
  */
 
 /** The error codes after which an agent can never work again under the same name. */
@@ -40,7 +41,7 @@ export async function checkAgent(route) {
       error instanceof AgentRefusal
         ? []
         : [`Check the Worker's log. If the Worker has no agent, make it return 404 for paths under ${ROUTE_PATH}.`];
-    return { state: "fails", problem: `it could not be checked: ${error.message}`, advice };
+    return { state: "unreachable", problem: error.message, advice };
   }
   if (answer.problems.length === 0) return { state: "works", advice: [] };
   const [{ code, message }] = answer.problems;
@@ -51,12 +52,15 @@ export async function checkAgent(route) {
 }
 
 /**
- * Returns one warning, including advice, if the agent is failing, and otherwise an empty list.
+ * Returns one warning, including advice, if the agent is failing or unreachable, and otherwise an empty list.
  * @param {AgentHealth} health
  * @returns {string[]}
  */
-export const agentWarnings = ({ state, problem, advice }) =>
-  state === "fails" ? [[`your agent is not working: ${problem}`, ...advice].join("\n")] : [];
+export function agentWarnings({ state, problem, advice }) {
+  if (problem === undefined) return [];
+  const finding = state === "unreachable" ? "could not be reached" : "is not working";
+  return [[`your agent ${finding}: ${problem}`, ...advice].join("\n")];
+}
 
 function successorAdvice(/** @type {string | undefined} */ name) {
   const former = name ? quoted(name) : "";

@@ -79,7 +79,7 @@ export const COMMANDS = {
     options: ["backend-only"],
     summary: "Show backend and agent health, the main settings, and the state and size of every object",
     details:
-      "Exits with 3 if there is a warning: your agent is not working, an object is not serving, it is time to reshard,\nor an archive is failing or filling up.",
+      "Exits with 3 if there is a warning: your agent is unreachable or not working, an object is not serving,\nit is time to reshard, or an archive is failing or filling up.",
     run: status,
   },
   topics: {
@@ -169,8 +169,8 @@ Revoke the user's login first. Run the command again if it is interrupted, and a
     options: ["backend-only"],
     summary: "Back up all of the backend's data while the deployment keeps serving",
     details: `${PLACE}\n\nKeep the backup secret: it contains the push keys, and may contain the Registry's private key.
-Exits with 3 if the backup succeeded but your agent is not working, or if CONCLAVE_REGISTRY_KEY
-is not set on a remote deployment.`,
+Exits with 3 if the backup succeeded but your agent is unreachable or not working, or if
+CONCLAVE_REGISTRY_KEY is not set on a remote deployment.`,
     run: backUp,
   },
   "abort-backup": { summary: "Discard the snapshot of an abandoned backup", run: abortBackup },
@@ -187,8 +187,8 @@ is not set on a remote deployment.`,
     details: `${PLACE}\n\nThe deployment must have the same identifier and Registry seed as the backup, and takes on the backup's shard count.
 It serves no data until the restore finishes. If the restore is interrupted, run it again.
 
-Exits with 3 if your agent is not working. If the agent has lost its key, the command prints the steps
-for replacing it with a successor.`,
+Exits with 3 if your agent is unreachable or not working. If the agent has lost its key, the command
+prints the steps for replacing it with a successor.`,
     run: restore,
   },
   reshard: {

@@ -16,6 +16,7 @@ const LOST = "waiting for a restore";
 const AGENT_STATES = {
   works: "works",
   fails: "fails",
+  unreachable: "could not be reached",
   "no-route": "none found; if your Worker has one, call `routeOperator` before your login check",
 };
 
