@@ -69,6 +69,9 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     const { stdout } = await runOperator(objects.url, ["erase-user", "erin@example.org", "--yes"]);
     assert.match(stdout, /Devices erased: 1\nConversations erased: 1\n/);
     assert.deepEqual(await areStored(texts), [false, false, false, true]);
+
+    assert.match(stdout, /^Not erased: .*free pages/m);
+    assert.equal(await desk("allowsSecureDelete"), false, "turn it on, and remove the warning about free pages");
   });
 
   test("an erasure whose `onErase` throws is not done, and the next call finishes it", async () => {

@@ -16,6 +16,7 @@ import { launch } from "../support/browser.mjs";
 import { Machine, send, take, texts } from "../support/machine.mjs";
 import { writeNextRelease } from "../support/next_release.mjs";
 import { recordedStore, rowsOf } from "../support/stores.mjs";
+import { until } from "../support/until.mjs";
 
 suite.initSync({ module: fs.readFileSync(new URL("../../target/store-suite/index_bg.wasm", import.meta.url)) });
 
@@ -178,6 +179,25 @@ test("only its user can read a store's files, and no identifier leads out of the
   for (const name of found)
     assert.equal(fs.statSync(machine.file(`state/conclave/agents/${name}`)).mode & 0o077, 0, name);
   assert.match(await files.defaultStore("..", "", "../A"), /conclave\/agents\/%2e%2e\/%2e\.%2f%41\.db$/);
+});
+
+test("a forgotten conversation leaves no text in the file's free pages", async () => {
+  const store = machine.file("forgetful.db");
+  const open = (name, store) => Endpoint.open({ url: machine.url, name, store });
+  const isInFile = () => fs.readFileSync(store).includes("my diagnosis");
+  await using patient = await open("patient", ":memory:");
+  {
+    await using clinic = await open("clinic", store);
+    // The text must fill whole pages, because SQLite treats those differently from a part of a page.
+    await patient.send(clinic.address, "my diagnosis ".repeat(2_000));
+    await until("the certified post", async () => (await texts(clinic, patient.address)).length === 1);
+  }
+  assert.ok(isInFile());
+  {
+    await using clinic = await open("clinic", store);
+    await clinic.forget(patient.address);
+  }
+  assert.ok(!isInFile());
 });
 
 test("a read-only folder is named in the error", async () => {

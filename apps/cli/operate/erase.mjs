@@ -17,7 +17,7 @@ import { requireUnhashed } from "./registry.mjs";
 const DEVICES_AT_ONCE = 32;
 
 const LEFT =
-  "Not erased: your agent's group conversations and cached files; encrypted messages and files, until they expire; the last two posts of each conversation, in encrypted form; your app's logs and any data that its `onErase` does not delete; data held by other agents, other people's devices and the user's own devices; and older backups.";
+  "Not erased: your agent's group conversations and cached files; encrypted messages and files, until they expire; the last two posts of each conversation, in encrypted form; deleted text and the user's id in the free pages of the Durable Objects' SQLite files, until those pages are reused; your app's logs and any data that its `onErase` does not delete; data held by other agents, other people's devices and the user's own devices; and older backups.";
 
 /** Runs the `erase-user` command. */
 export async function eraseUser(/** @type {Context} */ { deployment, agent, argument: id, backendOnly, confirm }) {

@@ -47,6 +47,17 @@ export class Agent extends AgentObject {
     const cells = tables.flatMap(({ name }) => [...sql.exec(`SELECT * FROM "${name}"`).raw()].flat());
     return [...cells, JSON.stringify([...kv.list()])].some(has);
   }
+
+  /** Whether the runtime lets an object make SQLite overwrite deleted rows. */
+  allowsSecureDelete() {
+    try {
+      this.ctx.storage.sql.exec("PRAGMA secure_delete = ON");
+      return true;
+    } catch (error) {
+      if (error.message.includes("SQLITE_AUTH")) return false;
+      throw error;
+    }
+  }
 }
 
 export default {

@@ -44,9 +44,10 @@ export class SqliteDatabase implements Database {
     this.#medium = medium;
     try {
       this.#sqlite = medium.connect(upgrade !== undefined);
-      // On macOS, writes are only flushed to the disk with `fullfsync`. None of these pragmas modifies the file.
+      // On macOS, writes are only flushed to the disk with `fullfsync`. `secure_delete = FAST` would leave deleted
+      // posts in free pages. None of these pragmas modifies the file.
       this.#sqlite.exec(
-        `PRAGMA busy_timeout = ${BUSY_WAIT_MS}; PRAGMA synchronous = FULL; PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA secure_delete = FAST`,
+        `PRAGMA busy_timeout = ${BUSY_WAIT_MS}; PRAGMA synchronous = FULL; PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA secure_delete = ON`,
       );
       upgrade?.(this);
       this.#fence = this.#readFence();
