@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import path from "node:path";
-import { after, describe, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -12,8 +12,25 @@ import { loginOf, WITH_USERS } from "../support/users.mjs";
 const folder = temporaryFolder();
 after(() => folder.remove());
 
-const device = async ({ url }, user) => Endpoint.open({ url, store: ":memory:", credential: await loginOf(user) });
+const device = async ({ url }, user, options) =>
+  Endpoint.open({ url, store: ":memory:", credential: await loginOf(user), ...options });
 const settle = (endpoint) => endpoint.settled({ quietMs: 0, signal: AbortSignal.timeout(SOON_MS) });
+
+/** Returns a `fetch` that leaves the requests for which `isHeld` is true unanswered until `refuse` is called. */
+function holdRequest(isHeld) {
+  const started = Promise.withResolvers();
+  const refused = Promise.withResolvers();
+  return {
+    started: started.promise,
+    refuse: refused.resolve,
+    async fetch(url, init) {
+      if (!isHeld(url, init)) return fetch(url, init);
+      started.resolve();
+      await refused.promise;
+      return new Response(null, { status: 403 });
+    },
+  };
+}
 
 /** Asserts that `settled` and a sign-out each warn once about the post to `address`, and succeed after a restart. */
 async function assertLeavesAfterWarning(deployment, user, address) {
@@ -81,18 +98,55 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
       await assertLeavesAfterWarning(deployment, user, partner.address);
     });
 
-  test("if the deployment refuses her publishes because her storage budget is used up", async (t) => {
-    const deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, CONCLAVE_BUDGET_MIB: 1 } });
-    t.after(() => deployment.stop());
-    await using author = await device(deployment, "gus");
-    await using partner = await device(deployment, "hana");
-    await until("the budget to be used up", async () => {
-      if (author.state.limits.length > 0) return true;
-      await author.send(partner.address, "x".repeat(30_000), { until: "stored" });
+  describe("if the storage budget is used up", { concurrency: true }, () => {
+    let deployment;
+    before(async () => {
+      const variables = { ...WITH_USERS, CONCLAVE_BUDGET_MIB: 1, CONCLAVE_FILES_ENABLED: "true" };
+      deployment = await Deployment.start({ shards: 1, variables });
+    });
+    after(() => deployment.stop());
+
+    /** Uses up the author's budget, and asserts that a sign-out warns about the posts that it holds up. */
+    async function useUpBudget(author, to) {
+      await until("the budget to be used up", async () => {
+        if (author.state.limits.length > 0) return true;
+        await author.send(to, "x".repeat(30_000), { until: "stored" });
+      });
+      await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: false });
+    }
+
+    /** Asserts that a sign-out fails while `sending` waits for the `held` request, and succeeds once it has failed. */
+    async function assertWaitsFor(author, sending, held) {
+      await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: true });
+      held.refuse();
+      await assert.rejects(sending);
+      await retireDevice(author);
+      await until("the device to be retired", () => author.state.connection.isRetired);
+    }
+
+    test("but not during another tab's upload", async () => {
+      const upload = holdRequest((_, { method }) => method === "PUT");
+      await using author = await device(deployment, "gus");
+      await using tab = await device(deployment, "gus", { fetch: upload.fetch });
+      await using partner = await device(deployment, "hana");
+      await author.send(partner.address, "hello");
+      const sending = conversation(tab, partner.address).send("", { files: [new File(["%PDF"], "order.pdf")] });
+      await Promise.race([upload.started, sending]);
+      await useUpBudget(author, partner.address);
+      await assertWaitsFor(author, sending, upload);
     });
 
-    await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: false });
-    await retireDevice(author);
-    await until("the device to be retired", () => author.state.connection.isRetired);
+    test("but not while another tab's send is looking up its recipient", async () => {
+      let isHolding = false;
+      const lookup = holdRequest((url) => isHolding && url.endsWith("/Lookup"));
+      await using author = await device(deployment, "ida", { fetch: lookup.fetch });
+      await using tab = await device(deployment, "ida");
+      await using partner = await device(deployment, "jon");
+      await useUpBudget(author, partner.address);
+      isHolding = true;
+      const sending = tab.send("agent:nobody", "hello");
+      await Promise.race([lookup.started, sending]);
+      await assertWaitsFor(author, sending, lookup);
+    });
   });
 });

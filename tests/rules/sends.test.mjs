@@ -1,9 +1,10 @@
 // @ts-nocheck
-// What happens to a send that is cancelled, or whose endpoint closes. It runs in the world of the simulated year.
+// What happens to a send that is cancelled, or whose endpoint closes or signs out. It runs in the world of the
+// simulated year.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conversation } from "../../web-client/ts/app.ts";
+import { conversation, retireDevice } from "../../web-client/ts/app.ts";
 import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
 import { identityOf, seedCrypto } from "../support/year/identity.mjs";
@@ -11,11 +12,11 @@ import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 
 /** Returns an author's process, and its view of a conversation that has one post. */
-async function authorWithView() {
+async function authorWithView(identity = identityOf("author")) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
   const reader = new Process(new Engine(world, identityOf("reader"))).endpoint;
-  const engine = new Engine(world, identityOf("author"));
+  const engine = new Engine(world, identity);
   const process = new Process(engine);
   const view = conversation(process.endpoint, reader.address);
   void view.send("hello");
@@ -24,7 +25,7 @@ async function authorWithView() {
     const { certified, unfinished } = engine.storedAt(reader.address);
     return certified + unfinished.size;
   };
-  return { world, process, view, storedPosts };
+  return { world, engine, process, view, storedPosts };
 }
 
 const outcomeOf = (sending) =>
@@ -69,4 +70,22 @@ test("`close` also waits for a send that starts while it is waiting", async () =
   const second = outcomeOf(endpoint.pendingSends.prepare(slowSend));
   await world.pass(SOON);
   assert.deepEqual([await first, await second, storedPosts(), process.phase], ["stored", "stored", 3, "closed"]);
+});
+
+test("an offline sign-out does not use up the one-time warning about an unsent post", async (t) => {
+  const { world, engine, process, view } = await authorWithView(identityOf("laptop", "user:ann"));
+  async function signOut() {
+    const [outcome] = await Promise.allSettled([retireDevice(process.endpoint), world.pass(SOON)]);
+    return outcome.reason;
+  }
+  // The post stays unsent even while the device is online.
+  t.mock.method(engine.storedAt(view.address), "syncSoon", () => undefined);
+  engine.setNetwork(false);
+  void view.send("goodbye");
+  const offline = await signOut();
+  assert.deepEqual([offline.code, offline.retryable], ["delivery-pending", true]);
+
+  engine.setNetwork(true);
+  const online = await signOut();
+  assert.deepEqual([online.code, online.retryable], ["delivery-pending", false]);
 });

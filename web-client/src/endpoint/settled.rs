@@ -68,6 +68,15 @@ impl Handle {
         .await
     }
 
+    /// Returns whether closing the endpoint now would interrupt a send before its post is stored.
+    pub async fn has_unstored_send(&self) -> Result<bool, Failure> {
+        if self.is_looking_up() {
+            return Ok(true);
+        }
+        self.with_driver(|driver| driver.pending.has_unstored_send())
+            .await
+    }
+
     /// Queues a nudge (an empty envelope that wakes sleeping agents) in each conversation that is waiting for
     /// a member.
     pub async fn nudge(&self) -> Result<(), Failure> {

@@ -46,7 +46,7 @@ export class SignOut {
     await this.#untilLeft((late) => pendingSends.untilEmpty(late), signal);
     const hold = new AbortController();
     try {
-      await this.#untilLeft((late) => this.#stopSends(hold.signal, late), signal);
+      await this.#untilLeft((late) => pendingSends.stopInAllTabs(hold.signal, late), signal);
       // A retired device cannot retry a failed send, so tell the user about the failure before retiring.
       const cause = pendingSends.lastFailure;
       if (cause !== undefined && cause !== earlierFailure)
@@ -58,20 +58,6 @@ export class SignOut {
     } catch (thrown) {
       hold.abort();
       throw thrown;
-    }
-  }
-
-  /**
-   * Blocks new sends in all tabs, and waits until the engine has published everything it can. If one of the
-   * deployment's limits is holding up publishing, the sign-out proceeds after the deadline anyway, because a budget can
-   * stay exhausted for a day.
-   */
-  async #stopSends(hold: AbortSignal, late: AbortSignal): Promise<void> {
-    const endpoint = this.#endpoint;
-    try {
-      await endpoint.pendingSends.stopInAllTabs(hold, late);
-    } catch (thrown) {
-      if (!hasCode(thrown, "delivery-pending") || endpoint.state.limits.length === 0) throw thrown;
     }
   }
 

@@ -38,6 +38,11 @@ import type { EndpointSettings } from "./settings.js";
 
 /** The interval at which a closing endpoint polls for whether everything has been sent. */
 const DRAIN_POLL_MS = 10;
+/**
+ * How long a sign-out waits for messages that one of the deployment's limits is holding up. It must be well below the
+ * timeout in `app/sign_out.ts`.
+ */
+const LIMIT_WAIT_MS = 5_000;
 
 /** The resources available to an operation. */
 interface Context {
@@ -403,13 +408,21 @@ async function awaitDelivery(
 
 /**
  * Resolves once the engine has sent everything or the agent is retired. When closing (`isClosing`), it also gives up if
- * the endpoint is offline, and otherwise brings the push subscriptions up to date. When signing out, it does not wait
- * for messages held back by a recovery, because signing out would then fail for as long as the recovery lasted.
+ * the endpoint is offline, and otherwise brings the push subscriptions up to date.
+ *
+ * When signing out, it always waits until every tab's sends are stored. It does not wait for messages held back by a
+ * recovery, and waits only `LIMIT_WAIT_MS` for those held up by a limit, because either can last for a day or more.
  */
 async function drain({ handle, events, push, gate, retired, signal }: Context, isClosing: boolean): Promise<void> {
   const isOffline = () => events.live.state().connection.state === "offline";
   const givesUp = () => signal?.aborted || retired.aborted || (isClosing && isOffline());
-  while (!givesUp() && ((!isClosing && gate.isWaitingForTab) || (await handle.has_unsent(isClosing))))
-    await sleep(DRAIN_POLL_MS);
+  const limitDeadline = performance.now() + LIMIT_WAIT_MS;
+  const hasWork = async (): Promise<boolean> => {
+    if (isClosing) return handle.has_unsent(true);
+    if (gate.isWaitingForTab) return true;
+    const isHeldUp = events.live.state().limits.length > 0 && performance.now() > limitDeadline;
+    return isHeldUp ? handle.has_unstored_send() : handle.has_unsent(false);
+  };
+  while (!givesUp() && (await hasWork())) await sleep(DRAIN_POLL_MS);
   if (isClosing && !givesUp()) await push.flush();
 }
