@@ -29,6 +29,7 @@ const appOf = (url) => `
       <ConversationList onSelect={() => {}} {...props} />
     </ConclaveProvider>
   ));
+  window.unmount = () => flushSync(() => app.render(null));
   draw();`;
 
 /** Each list of classes, and a style that it must give. */
@@ -424,5 +425,12 @@ describe("a chat in an app's page", () => {
     await field.fill("Next");
     await until("the draft to be saved", async () => !(await page.evaluate(asksBeforeLeaving)));
     assert.equal(await field.inputValue(), "Next");
+  });
+
+  check("the last keystrokes are saved when the provider unmounts and closes its endpoint", async () => {
+    await field.pressSequentially("Unmounted");
+    await page.evaluate(() => window.unmount());
+    await draw();
+    await until("the restored draft", async () => (await field.inputValue()) === "Unmounted");
   });
 });

@@ -15,11 +15,15 @@ import { identityOf, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
 import { World } from "../support/year/world.mjs";
 
+/** Long enough for a write to finish, and far shorter than the interval between two saves. */
+const MOMENT_MS = 100;
+
 /** Ann's conversation with Ben, who has made an offer. `openTab` opens her chat in a new tab, or after a reload. */
 async function annsBrowser() {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
   seedCrypto((bound) => world.time.draw(bound));
   const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const moment = async (work) => (await Promise.all([work, world.pass(MOMENT_MS)]))[0];
   const engine = new Engine(world, identityOf("ann"));
   const ben = conversation(new Process(new Engine(world, identityOf("ben"))).endpoint, engine.address);
   const window = new EventTarget();
@@ -43,9 +47,15 @@ async function annsBrowser() {
   }
 
   const asksBeforeLeaving = () => !window.dispatchEvent(new Event("beforeunload", { cancelable: true }));
+  /** Types "Y", which is saved at once, and then "Yes", whose save is still scheduled when this resolves. */
+  async function typeQuickly({ type }) {
+    await moment(type("Y"));
+    await moment(type("Yes"));
+  }
+
   const tab = openTab();
   await done(Promise.all([tab.process.endpoint.accept("agent:ben"), ben.send("5 million")]));
-  return { done, ben, tab, openTab, reload, asksBeforeLeaving };
+  return { done, moment, typeQuickly, ben, tab, window, openTab, reload, asksBeforeLeaving };
 }
 
 const textsIn = ({ view }) => view.get().rows.map(({ text }) => text);
@@ -88,6 +98,71 @@ test("a sent text never comes back, after whichever write the page crashes", asy
     outcomes.add(isSent);
   }
   assert.equal(outcomes.size, 2);
+});
+
+test("typing 40 characters in four seconds makes three writes, and loses nothing", async (t) => {
+  const { done, moment, tab, reload } = await annsBrowser();
+  const { mock } = t.mock.method(tab.process.endpoint.values, "put");
+  for (let length = 1; length <= 40; length++) await moment(tab.type("x".repeat(length)));
+  await done();
+  assert.equal(mock.callCount(), 3);
+  assert.equal((await reload(tab)).text(), "x".repeat(40));
+});
+
+for (const event of ["blur", "visibilitychange", "beforeunload"])
+  test(`\`${event}\` saves the text at once`, async () => {
+    const { moment, typeQuickly, tab, window, reload } = await annsBrowser();
+    await typeQuickly(tab);
+    await moment(window.dispatchEvent(new Event(event)));
+    assert.equal((await reload(tab)).text(), "Yes");
+  });
+
+test("switching to another conversation saves the text at once", async () => {
+  const { moment, typeQuickly, tab, reload } = await annsBrowser();
+  await typeQuickly(tab);
+  await moment(tab.unmount());
+  assert.equal((await reload(tab)).text(), "Yes");
+});
+
+test("the browser asks before leaving while a save is scheduled", async () => {
+  const { moment, typeQuickly, tab, asksBeforeLeaving } = await annsBrowser();
+  await typeQuickly(tab);
+  assert.equal(asksBeforeLeaving(), true);
+  await moment();
+  assert.equal(asksBeforeLeaving(), false);
+});
+
+for (const sender of ["the same tab", "another tab"])
+  test(`a scheduled save does not bring back a text that ${sender} has sent`, async () => {
+    const { done, typeQuickly, tab, openTab, reload } = await annsBrowser();
+    const other = await done(openTab());
+    await typeQuickly(tab);
+    await done((sender === "the same tab" ? tab : other).submit());
+    assert.equal(textsIn(tab).length, 2);
+    assert.deepEqual([tab.text(), other.text(), (await reload(tab)).text()], ["", "", ""]);
+  });
+
+test("a keystroke during the read of another tab's text is kept, although its save is delayed", async (t) => {
+  const { done, moment, tab, openTab } = await annsBrowser();
+  const other = await done(openTab());
+  await moment(tab.type("Y"));
+  const { values } = tab.process.endpoint;
+  const { get } = values;
+  t.mock.method(values, "get").mock.mockImplementationOnce((key) => {
+    tab.type("Yes");
+    return get(key);
+  });
+  await done(other.type("No"));
+  assert.deepEqual([tab.text(), other.text()], ["Yes", "Yes"]);
+});
+
+test("a text whose endpoint closes before its scheduled save is kept, and saved to the next endpoint", async () => {
+  const { done, typeQuickly, tab, openTab } = await annsBrowser();
+  await typeQuickly(tab);
+  await done(tab.process.endpoint.close());
+  const reopened = await done(openTab());
+  await done(tab.store.follow(reopened.process.endpoint));
+  assert.deepEqual([tab.text(), reopened.text()], ["Yes", "Yes"]);
 });
 
 test("with two tabs the last write wins, and sending in one tab clears the other", async () => {

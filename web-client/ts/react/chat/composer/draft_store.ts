@@ -12,6 +12,12 @@ import { DraftSync } from "./draft_sync.js";
 
 type Send = ConversationActions["send"];
 
+/**
+ * The events after which the user may switch tabs, sign out or lose the page, so the text is saved at once. They are
+ * captured at the window, because `blur` does not bubble.
+ */
+const LEAVING_EVENTS = ["blur", "visibilitychange", "beforeunload"];
+
 export class DraftStore {
   #draft = new Draft();
   readonly #listeners = new Set<() => void>();
@@ -19,8 +25,10 @@ export class DraftStore {
   readonly #sending = new Map<number, AbortController>();
   readonly #sync: DraftSync;
   readonly #isInUse: () => boolean;
-  readonly #askBeforeLeaving = (event: Event): void => {
-    if (this.#isInUse()) event.preventDefault();
+  readonly #onLeaving = (event: Event): void => {
+    this.#sync.saveNow();
+    // Ask even though the save has started, because a page cannot wait for a write while it unloads.
+    if (event.type === "beforeunload" && this.#isInUse()) event.preventDefault();
   };
 
   /**
@@ -32,7 +40,7 @@ export class DraftStore {
     this.#sync = new DraftSync(address, {
       get: () => this.#draft.saved,
       restore: (saved) => this.#set(this.#draft.restore(saved)),
-      onSaved: () => this.#updatePrompt(),
+      onSaved: () => this.#updateListeners(),
     });
   }
 
@@ -118,18 +126,18 @@ export class DraftStore {
 
   #set(draft: Draft): void {
     this.#draft = draft;
-    if (!this.#sync.isSaved) this.#sync.sync();
-    this.#updatePrompt();
+    this.#sync.saveSoon();
+    this.#updateListeners();
     for (const listener of [...this.#listeners]) listener();
   }
 
   /**
-   * Adds or removes the `beforeunload` prompt. The listener is registered only while there is unsaved work, because it
-   * keeps the page out of Firefox's back/forward cache.
+   * Adds or removes the listeners for `LEAVING_EVENTS`. They are registered only while there is unsaved work, because a
+   * `beforeunload` listener keeps the page out of Firefox's back/forward cache.
    */
-  #updatePrompt(): void {
-    if (this.#hasUnsavedWork) addEventListener("beforeunload", this.#askBeforeLeaving);
-    else removeEventListener("beforeunload", this.#askBeforeLeaving);
+  #updateListeners(): void {
+    const update = this.#hasUnsavedWork ? addEventListener : removeEventListener;
+    for (const type of LEAVING_EVENTS) update(type, this.#onLeaving, { capture: true });
   }
 }
 

@@ -2,10 +2,8 @@
  * Keeps one conversation's message field in sync with the endpoint's store, so that its text survives a reload and is
  * deleted together with the history.
  *
- * A change is written immediately rather than debounced, because a page cannot finish a write while it unloads.
- * Keystrokes that arrive during a write are coalesced into the next one. A tab without changes of its own adopts
- * whatever another tab has written. The last write therefore wins, and sending the text in one tab clears it in all of
- * them.
+ * Changes are written as often as a `SaveThrottle` allows. A tab adopts whatever another tab has written, even if its
+ * own save is still scheduled. The last write therefore wins, and sending the text in one tab clears it in all of them.
  */
 import { watchEvents } from "../../../conversations/live.js";
 import { valueKey } from "../../../conversations/rules/value_key.js";
@@ -13,6 +11,7 @@ import type { Endpoint } from "../../../endpoint/endpoint.js";
 import { DRAFT } from "../../../rules/conversation_keys.js";
 import type { Address } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
+import { SaveThrottle } from "../rules/save_throttle.js";
 import { isSameDraft, joinDrafts, parseSavedDraft, type SavedDraft } from "../rules/saved_draft.js";
 
 /** The interface through which `DraftSync` reads and updates the message field. */
@@ -40,6 +39,7 @@ export class DraftSync {
    * queued.
    */
   #endpoint: Endpoint | undefined;
+  #throttle: SaveThrottle | undefined;
   #stored: Stored = { kind: "unread" };
   #stopWatching: (() => void) | undefined;
 
@@ -55,32 +55,34 @@ export class DraftSync {
 
   /**
    * Restores the stored text and starts watching for other tabs' writes. Call the returned function when the field
-   * unmounts. If the field contains text, watching continues even then, because another tab may send that text.
+   * unmounts, which saves any unsaved change. If the field contains text, watching continues even then, because another
+   * tab may send that text.
    */
   follow(endpoint: Endpoint): () => void {
     this.#endpoint = endpoint;
+    this.#throttle = new SaveThrottle(endpoint.clock, () => this.#sync());
     this.#stopWatching?.();
     const watch = watchEvents(
       endpoint,
       (event) => event.kind === "missed" || (event.kind === "value" && event.key === this.#key),
     );
-    const stop = watch(() => this.sync());
+    const stop = watch(() => this.#sync());
     this.#stopWatching = stop;
-    this.sync();
+    this.#sync();
     return () => {
+      this.saveNow();
       if (this.#field.get() === undefined) stop();
     };
   }
 
-  /**
-   * Saves the field if it has changed, and otherwise reloads it from the store. A failure is logged, and the next call
-   * retries.
-   */
-  sync(): void {
-    const endpoint = this.#endpoint;
-    if (endpoint === undefined) return;
-    const job = (): Promise<void> => (this.#hasChanged ? this.#write(this.#field.get()) : this.#read());
-    this.#queue.join(this.#key, job).catch(endpoint.log.onFailure("saving a draft"));
+  /** Saves any unsaved change as soon as the throttle allows. */
+  saveSoon(): void {
+    if (!this.isSaved) this.#throttle?.request();
+  }
+
+  /** Starts saving any unsaved change immediately. */
+  saveNow(): void {
+    if (!this.isSaved) this.#throttle?.saveNow();
   }
 
   /**
@@ -105,12 +107,30 @@ export class DraftSync {
     return !isSameDraft(stored.kind === "known" ? stored.draft : stored.written, this.#field.get());
   }
 
+  /**
+   * Saves the field if it has changed and no later save is scheduled, and otherwise reloads it from the store. A
+   * failure is logged, and the next call retries.
+   */
+  #sync(): void {
+    const endpoint = this.#endpoint;
+    if (endpoint === undefined) return;
+    const job = (): Promise<void> =>
+      this.#hasChanged && !this.#throttle?.isScheduled ? this.#write(this.#field.get()) : this.#read();
+    this.#queue.join(this.#key, job).catch(endpoint.log.onFailure("saving a draft"));
+  }
+
   async #read(): Promise<void> {
+    const typedEarlier = this.#field.get();
     const found = parseSavedDraft(await this.#endpoint?.values.get(this.#key));
-    // Text typed during the read is newer than the stored draft.
-    if (this.#hasChanged) return;
     const before = this.#stored;
     const typed = this.#field.get();
+    if (this.#hasChanged) {
+      // Leave the change to its scheduled save, unless another tab has written since the last keystroke. That tab may
+      // have sent the text, and the save would bring it back.
+      const isKnown =
+        isSameDraft(found, before.draft) || (before.kind === "unconfirmed" && isSameDraft(found, before.written));
+      if (isKnown || !isSameDraft(typed, typedEarlier)) return;
+    }
     this.#stored = { kind: "known", draft: found };
     // If the user started typing before the saved text was restored, keep both.
     if (before.kind === "unread" && found !== undefined) this.#field.restore(joinDrafts(found, typed));
