@@ -5,7 +5,7 @@ import { WITH_USERS } from "../support/users.mjs";
 import { afterSilence } from "./browser/after_silence.mjs";
 import { visit } from "./browser/first_visit.mjs";
 import { missed } from "./browser/missed.mjs";
-import { counts, paced, post } from "./browser/post.mjs";
+import { counts, paced, post, typing } from "./browser/post.mjs";
 import { compareStarts, large, start } from "./browser/start.mjs";
 import { texts } from "./browser/texts.mjs";
 import { isComparison } from "./support/builds.mjs";
@@ -13,7 +13,7 @@ import { chosenParts } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 
 const WITHOUT_LOGIN = isComparison ? { start: compareStarts } : { start, large, missed };
-const WITH_LOGIN = { post, paced, counts, visit, ...(!isComparison && { silence: afterSilence, texts }) };
+const WITH_LOGIN = { post, paced, counts, visit, ...(!isComparison && { silence: afterSilence, texts, typing }) };
 const PARTS = { ...WITHOUT_LOGIN, ...WITH_LOGIN };
 
 const chosen = chosenParts(Object.keys(PARTS));

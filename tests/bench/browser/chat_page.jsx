@@ -104,6 +104,18 @@ window.app = {
     return field !== undefined && document.execCommand("insertText", false, text);
   },
 
+  /** Types `characters` letters, `pauseMs` apart. A late keystroke does not delay the following ones. */
+  async typeAtPace({ characters, pauseMs }) {
+    const startedAt = performance.now();
+    for (let index = 0; index < characters; index += 1) {
+      await new Promise((resolve) => setTimeout(resolve, startedAt + index * pauseMs - performance.now()));
+      if (!window.app.type("x")) throw new Error("the page has no message field");
+    }
+  },
+
+  /** Returns whether the draft is saved. If it is not, the event makes the chat save it, and ask before leaving. */
+  hasSavedDraft: () => dispatchEvent(new Event("beforeunload", { cancelable: true })),
+
   /** Presses "Send", and returns the time. */
   send() {
     const sentAt = Date.now();

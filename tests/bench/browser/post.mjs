@@ -1,12 +1,13 @@
 // What a received post costs a user's page with `<Chat>` and a list, and a page that only reads and acknowledges
 // `messages()`. `post` measures the CPU time in a burst of posts, and `paced` in a long chat at a human pace. `counts`
-// counts the calls of the browser in a run of its own, because counting costs time.
+// counts the calls of the browser in a run of its own, because counting costs time. `typing` counts the
+// transactions that save a draft.
 
 import assert from "node:assert/strict";
 import { until } from "../../support/until.mjs";
 import { loginOf } from "../../support/users.mjs";
-import { BUILDS, inTurns, isComparison, reportBuilds } from "../support/builds.mjs";
-import { isQuick, reportTurns } from "../support/figures.mjs";
+import { BUILDS, CURRENT, inTurns, isComparison, reportBuilds } from "../support/builds.mjs";
+import { isQuick, reportCount, reportTurns } from "../support/figures.mjs";
 import { COMPARED_TURNS } from "../support/limits.mjs";
 import { quiet } from "../support/quiet.mjs";
 import { itemised, KINDS } from "./call_counts.mjs";
@@ -36,6 +37,11 @@ const COUNTED_CONVERSATIONS = 3;
  * send one whenever they yield, which they do more often on a slow machine.
  */
 const BUDGETS = { chat: { readonly: 0, readwrite: 6, request: 0 }, bare: { readonly: 0, readwrite: 5, request: 0 } };
+
+/** The page times the keystrokes itself, so that they span 7.8 seconds even on a busy machine. */
+const TYPING = { characters: 40, pauseMs: 200 };
+/** A draft is saved at the first keystroke and then every two seconds, which makes five commits. One more is slack. */
+const TYPING_COMMITS_MAX = 6;
 
 /** A new user's page, and the user who writes to her. */
 class Reader {
@@ -121,6 +127,16 @@ class Reader {
     console.error(`the calls for a post in ${this.name}:\n${itemised(posts.flat(), COUNTED_POSTS)}`);
     return posts;
   }
+
+  /** Types into the message field, and returns the calls that the browser makes until the draft is saved. */
+  async countTyping() {
+    await quiet();
+    await this.#tab.takeCalls();
+    await this.#tab.call("typeAtPace", TYPING);
+    await until("the draft to be saved", () => this.#tab.call("hasSavedDraft"));
+    await quiet();
+    return this.#tab.takeCalls();
+  }
 }
 
 /** Gives each reader a conversation with each of `count` other users. */
@@ -202,4 +218,16 @@ export async function counts(machine) {
         budget: BUDGETS[page][kind],
       });
   }
+}
+
+export async function typing(machine) {
+  await using browser = await ReadersBrowser.launch(machine.url, { isCounted: true });
+  const reader = await Reader.open(machine, browser, CURRENT, "chat");
+  await reader.begin(1);
+  const calls = await reader.countTyping();
+  console.error(`the calls for typing:\n${itemised(calls, 1)}`);
+  const commits = calls.filter(({ kind }) => kind === "readwrite").length;
+  reportCount(`typing ${TYPING.characters} characters in \`<Chat>\`, five a second`, commits, KINDS.readwrite, {
+    budget: TYPING_COMMITS_MAX,
+  });
 }
