@@ -1,4 +1,4 @@
-// Checks what tests and publishes the project on a code host: the workflows, and the address in the packages.
+// Checks what tests and publishes the project on a code host: the workflows, and the packages for npm.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -8,7 +8,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { scratchFolder } from "../../apps/cli/shared/files.mjs";
 import { addRepository, repositoryIn } from "../../apps/cli/tools/repository.mjs";
-import { allFiles, readFile } from "./checkout.mjs";
+import { ROOT, allFiles, readFile } from "./checkout.mjs";
 
 /** @param {string} file @param {string} text */
 function write(file, text) {
@@ -93,6 +93,21 @@ test("a package for npm gets the repository's address, and keeps its files", () 
   });
 });
 
-test("no package is made for npm while the repository's address is not filled in", () => {
-  assert.throws(() => repositoryIn('workspace.package.repository = "https://example.invalid/a"'), /fill in/);
+/**
+ * Packs for npm in a folder that has only the two files with placeholders, and returns the error output. Even without
+ * placeholders, packing fails there as soon as it needs another file.
+ * @param {{ repository?: string, contact?: string }} values
+ */
+function packingError({ repository = "https://code.example/a", contact = "security@example.org" }) {
+  const cwd = scratchFolder();
+  write(`${cwd}/Cargo.toml`, `workspace.package.repository = "${repository}"`);
+  write(`${cwd}/SECURITY.md`, `**Security contact: ${contact}**`);
+  const command = [path.join(ROOT, "apps/cli/tools/pack.mjs"), "packages", "--for-npm"];
+  return spawnSync(process.execPath, command, { cwd, encoding: "utf8" }).stderr;
+}
+
+test("no package is made for npm while the repository's address or the security contact is not filled in", () => {
+  assert.match(packingError({ repository: "https://example.invalid/a" }), /Error: fill in .* Cargo\.toml/);
+  assert.match(packingError({ contact: "TO FILL IN before the first release." }), /Error: fill in .* SECURITY\.md/);
+  assert.match(packingError({}), /ENOENT.*package\.json/);
 });

@@ -23,8 +23,9 @@ const {
   allowPositionals: true,
 });
 
-checkVersions();
 const repository = values["for-npm"] ? repositoryIn(fs.readFileSync("Cargo.toml", "utf8")) : undefined;
+if (values["for-npm"]) checkSecurityContact();
+checkVersions();
 fs.rmSync(output, { recursive: true, force: true });
 fs.mkdirSync(output, { recursive: true });
 for (const [name, folder, source] of [
@@ -36,6 +37,12 @@ for (const [name, folder, source] of [
 }
 packCommand(values.gateway.map(packGateway));
 writeChecksums(output);
+
+/** Throws if SECURITY.md still has its placeholder, because users need a contact for reporting vulnerabilities. */
+function checkSecurityContact() {
+  if (fs.readFileSync("SECURITY.md", "utf8").includes("TO FILL IN"))
+    throw new Error("fill in the security contact in SECURITY.md before you build packages for npm");
+}
 
 /**
  * Asserts that all packages share one version, have a changelog section for it, and depend on the same versions that
