@@ -78,6 +78,11 @@ describe("the release", () => {
     }
   });
 
+  test("stands in for npm when a test runs a command that names its packages", async () => {
+    const command = await finished(user.shell("echo npx conclave@latest init app"));
+    assert.equal(command.trim(), `npx --yes ./packages/${archiveName("conclave")} init app`);
+  });
+
   test("a new app decides about every install script, because pnpm fails otherwise", async () => {
     const { packages } = JSON.parse(fs.readFileSync(path.join(root, "package-lock.json"), "utf8"));
     const lockOf = (name) => packages[`node_modules/${name}`] ?? {};

@@ -1,6 +1,7 @@
 // Follows docs/quick-start.md on a machine without Rust, and tests the chat that it makes. The commands, addresses and
-// buttons come from the page. Only the port differs, and a slow link is in front of it. There is one install, so each
-// test continues where the one before ended, and the plain template takes over the chat's packages.
+// buttons come from the page. Only the port and the source of our packages differ, and a slow link is in front of the
+// app. There is one install, so each test continues where the one before ended, and the plain template takes over the
+// chat's packages.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";

@@ -7,10 +7,10 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { launch } from "../support/browser.mjs";
 import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
+import { withLocalArchives } from "../support/local_archives.mjs";
 import { NotifiedDevice } from "../support/notified_device.mjs";
 import { root, tool, unpack } from "../support/project.mjs";
 import { PushReceiver } from "../support/push.mjs";
@@ -43,7 +43,7 @@ describe("the guide for an existing app", () => {
    * the checkout.
    */
   async function installQuickly() {
-    assert.equal(install.code, `npm install ${PACKAGES.map((name) => `./packages/${archiveName(name)}`).join(" ")}\n`);
+    assert.equal(withLocalArchives(install.code), withLocalArchives(`npm install ${PACKAGES.join(" ")}\n`));
     user.unpack(...PACKAGES).linkDependencies();
     const version = JSON.parse(user.read("package.json")).devDependencies[PLUGIN];
     const archive = (await finished(user.shell(`npm pack --silent ${PLUGIN}@${version}`))).trim();

@@ -11,6 +11,7 @@ import { manifest } from "../../apps/cli/shared/package.mjs";
 import "./cloudflare_limits/miniflare.mjs";
 import { Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
+import { withLocalArchives } from "./local_archives.mjs";
 import { Child } from "./machine.mjs";
 import { root, unpack } from "./project.mjs";
 import { SOON_MS, until } from "./until.mjs";
@@ -152,9 +153,12 @@ export class UserMachine {
     return child;
   }
 
-  /** @param {string} script */
+  /**
+   * Starts a script. Any of our packages that it would download from npm come from `./packages` instead.
+   * @param {string} script
+   */
   shell(script) {
-    return this.spawn(["sh", "-e", "-c", script]);
+    return this.spawn(["sh", "-e", "-c", withLocalArchives(script)]);
   }
 
   /**

@@ -1,4 +1,5 @@
-// Checks what tests and publishes the project on a code host: the workflows, and the packages for npm.
+// Checks what tests and publishes the project on a code host: the workflows, the packages for npm, and the
+// guides' install commands.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -6,8 +7,10 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
+import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { scratchFolder } from "../../apps/cli/shared/files.mjs";
 import { addRepository, repositoryIn } from "../../apps/cli/tools/repository.mjs";
+import { withLocalArchives } from "../../tests/support/local_archives.mjs";
 import { ROOT, allFiles, readFile } from "./checkout.mjs";
 
 /** @param {string} file @param {string} text */
@@ -110,4 +113,22 @@ test("no package is made for npm while the repository's address or the security 
   assert.match(packingError({ repository: "https://example.invalid/a" }), /Error: fill in .* Cargo\.toml/);
   assert.match(packingError({ contact: "TO FILL IN before the first release." }), /Error: fill in .* SECURITY\.md/);
   assert.match(packingError({}), /ENOENT.*package\.json/);
+});
+
+test("the guides' commands install this build in tests, both before and after they are changed to use npm", () => {
+  for (const guide of ["docs/quick-start.md", "docs/vite.md", "docs/own-worker.md", "docs/agents.md"]) {
+    const local = withLocalArchives(readFile(guide));
+    for (const suffix of ["", "@latest"]) {
+      let published = local;
+      for (const name of ["conclave", "@conclave/client", "@conclave/agent"])
+        published = published.replaceAll(`./packages/${archiveName(name)}`, name + suffix);
+      assert.notEqual(published, local, `${guide} installs nothing`);
+      assert.equal(withLocalArchives(published), local, guide);
+    }
+  }
+});
+
+test("tests leave other packages and the commands of an installed app unchanged", () => {
+  const script = "npm install conclave-theme my-conclave && echo conclave\nnpx conclave dev";
+  assert.equal(withLocalArchives(script), script);
 });
