@@ -104,6 +104,7 @@ async function talk() {
     hashes: await alice.run(hashes, "agent:bob"),
     exported: await alice.run(exported, "agent:bob"),
     bare: await alice.run(async (endpoint) => (await endpoint.export("agent:bob", { ending: false })).text()),
+    excerpt: await alice.run(async (endpoint) => (await endpoint.excerpt("agent:bob", { from: 0, to: 0 })).file.text()),
     registryKey: await alice.run((endpoint) => endpoint.registryKey()),
   };
   for (const member of [bob, carol]) await member.close();

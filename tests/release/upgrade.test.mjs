@@ -100,6 +100,9 @@ for (const { versions, fixture, install, draft } of [...published, rehearsal]) {
       // A bare history also lacks a date, which is a warning.
       assert.match(await verify(5, expected.bare), /No one has signed to confirm where this file ends/);
     });
+
+    // The fixture of 0.7.0 predates excerpts.
+    if (versions !== "from 0.7.0") test("an old excerpt is still valid", () => verify(6, expected.excerpt));
   });
 
   describe(`an upgrade of the starter ${versions}`, () => {
