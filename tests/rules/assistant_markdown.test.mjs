@@ -13,6 +13,19 @@ function linksOf(/** @type {string} */ text) {
   return links.map((token) => token.attrGet("href"));
 }
 
+test("sentence punctuation after a URL is not part of its link, but stays inside one", () => {
+  for (const url of [
+    "https://example.org/offer",
+    "https://example.org:8443",
+    "https://example.org/wiki/Help:Links(web)",
+    "https://example.org/a;b,c!d?t=10:30&id=abc-",
+    "https://example.org/?token=YQ==",
+  ])
+    for (const end of [":", ".", ",", ";", "!", "?", "::", ":.", ".:", ".,", "...", "?!", "!?", ":)", ";)", ':"'])
+      for (const text of [`Source ${url}${end} page 2`, `${url}${end}`, `_See ${url}${end}_`, `**${url}${end}** Two`])
+        assert.deepEqual(linksOf(text), [url], text);
+});
+
 test("a link ends before the marks that close its emphasis", () => {
   const url = "https://example.org/offer";
   for (const mark of ["*", "**", "_", "__", "~~"])

@@ -4,9 +4,15 @@
  */
 import { LinkifyIt } from "linkify-it";
 
+/**
+ * Matches sentence punctuation at the end of a URL. `linkify-it` keeps a final colon, and drops only the last character
+ * of a run such as "?!". The lookbehind keeps the search linear.
+ */
+const TRAILING_PUNCTUATION = /(?<![.,:;!?])[.,:;!?]+$/;
+
 let linkify: LinkifyIt | undefined;
 
 /** Returns the URL at the start of `text`, if there is one. */
 export function leadingUrl(text: string): string | undefined {
-  return (linkify ??= new LinkifyIt()).matchAtStart(text)?.raw;
+  return (linkify ??= new LinkifyIt()).matchAtStart(text)?.raw.replace(TRAILING_PUNCTUATION, "");
 }

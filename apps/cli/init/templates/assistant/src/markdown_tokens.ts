@@ -15,6 +15,8 @@ const SYNTAX = /[\s*_~`#>+=|:.!<"'()[\]\\-]/g;
  * for a `**` glob before a slash, which does not match.
  */
 const URL_END = /[\s、。，]|\*\*(?!\/)|~~/;
+/** Matches sentence punctuation at the end of a URL. The lookbehind keeps the search linear. */
+const TRAILING_PUNCTUATION = /(?<![.,:;!?])[.,:;!?]+$/;
 /** Matches a trailing `*` or `_`, which could either close emphasis or be part of the URL. */
 const AMBIGUOUS_END = /[*_][^\p{L}\p{N}]*$/u;
 /** Matches a name such as `__init__`, whose underscores do not close emphasis. */
@@ -43,6 +45,11 @@ parser.linkify.matchAtStart = (text) => {
   const [word] = text.split(URL_END, 1);
   return AMBIGUOUS_END.test(word.replace(PYTHON_NAME, "name").slice(-8)) ? null : matchAtStart(word);
 };
+
+// Both passes measure a URL with `testSchemaAt`, which would include a final colon, or the "?" of a final "?!".
+const testSchemaAt = parser.linkify.testSchemaAt.bind(parser.linkify);
+parser.linkify.testSchemaAt = (text, schema, start) =>
+  text.slice(start, start + testSchemaAt(text, schema, start)).replace(TRAILING_PUNCTUATION, "").length;
 
 // A stray underscore must not open emphasis, because the trailing `_` of a later URL would be mistaken for the closing
 // marker.
