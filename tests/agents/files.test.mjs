@@ -132,6 +132,21 @@ test("an upload whose answer is lost is repeated, and a signal or closing ends a
   );
 });
 
+test("the progress of a transfer does not go back when it is retried", async (t) => {
+  const file = await attached(await open(t, "steady"), randomBytes(100));
+  const sealed = await (await fetch(`${machine.url}/files/${file.digest}`)).bytes();
+  async function* interrupted() {
+    yield sealed.slice(0, 60);
+    throw new TypeError("terminated");
+  }
+  const bodies = [interrupted(), [sealed.slice(0, 30), sealed.slice(30, 90), sealed.slice(90)]];
+  const flaky = async (url, init) =>
+    isFile(url) ? new Response(ReadableStream.from(bodies.shift())) : fetch(url, init);
+  const reports = [];
+  await (await open(t, "flaky", { fetch: flaky })).download(file, { onProgress: ({ bytes }) => reports.push(bytes) });
+  assert.deepEqual(reports, [60, 90, 100]);
+});
+
 test("four transfers run at once, and one that is given up while it waits is never sent", async (t) => {
   const held = Promise.withResolvers();
   const stop = new AbortController();

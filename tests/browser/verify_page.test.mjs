@@ -167,6 +167,23 @@ describe("the page that checks a history", () => {
     assert.equal(await page.getByTestId("verdict").isVisible(), false);
   });
 
+  test("the progress bar only advances while two files are checked", async () => {
+    const page = await open();
+    await page.locator("#progress").evaluate((bar) => {
+      window.values = [];
+      Object.defineProperty(bar, "value", {
+        set(value) {
+          window.values.push(value);
+        },
+      });
+    });
+    const file = { name: "history.jsonl", mimeType: "text/plain", buffer: Buffer.from(sample) };
+    await page.getByTestId("file").setInputFiles([file, file]);
+    await page.getByTestId("comparison").waitFor();
+    const values = await page.evaluate(() => window.values);
+    assert.deepEqual([values.indexOf(1), values], [values.length - 1, values.toSorted()]);
+  });
+
   test("an overtaken reply is shown with the post that it answers, and a note that leaves the file green", async (t) => {
     const agent = (name) =>
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });

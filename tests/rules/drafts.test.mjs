@@ -82,6 +82,19 @@ test("a text survives a reload, and does not claim to answer an offer that arriv
   assert.deepEqual(third.view.get().rows.at(-1).marks, []);
 });
 
+test("the progress of a post's upload only advances, even if its files have the same size", async (t) => {
+  const { done, tab } = await annsBrowser();
+  const uploads = [];
+  t.mock.method(tab.process.endpoint, "attach", (_, { onProgress }) => new Promise(() => uploads.push(onProgress)));
+  tab.store.edit({ files: ["a", "b"].map((name) => new File([new Uint8Array(100)], name)) }, []);
+  await done(tab.submit());
+  const barAfter = (file, bytes) => {
+    uploads[file]({ bytes, total: 100 });
+    return tab.store.get().unsent[0].state.uploaded;
+  };
+  assert.deepEqual([barAfter(0, 80), barAfter(1, 20), barAfter(0, 100), barAfter(1, 100)], [0.4, 0.5, 0.6, 1]);
+});
+
 test("a sent text never comes back, after whichever write the page crashes", async () => {
   const outcomes = new Set();
   for (let writes = 1; writes <= 4; writes++) {

@@ -48,13 +48,16 @@ async function check(inputs: Inputs): Promise<void> {
   try {
     if (!isSecureContext) throw new Error("open this page over HTTPS, or save it and open the saved copy");
     const wasm = await verifierModule();
-    const checkOne = async (one: File): Promise<CheckedExport> => {
-      const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / one.size);
+    const totalBytes = file.size + (other?.size ?? 0);
+    const checkOne = async (one: File, bytesBefore: number): Promise<CheckedExport> => {
+      const onProgress = ({ bytes }: { bytes: number }): void => {
+        progress.value = (bytesBefore + bytes) / totalBytes;
+      };
       const report = await checkExport(one, { key: key || undefined, files: attached, wasm, signal, onProgress });
       return { file: one, report, pictures: await picturesOf(report, attached, signal) };
     };
-    const first = await checkOne(file);
-    const second = other && (await checkOne(other));
+    const first = await checkOne(file, 0);
+    const second = other && (await checkOne(other, file.size));
     signal.throwIfAborted();
     reset();
     const { files } = second ? showTwo([first, second]) : showOne(first);

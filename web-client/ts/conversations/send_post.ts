@@ -4,11 +4,12 @@
  * survives a crash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import type { AttachOptions, FileProgress } from "../endpoint/files/files.js";
 import { withContext } from "../rules/content/context.js";
 import { parseContent } from "../rules/content/parse.js";
 import { withoutContext } from "../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
-import type { Address, Content, HistoryEntry, SentPost } from "../rules/types.js";
+import type { Address, Content, ContentPart, HistoryEntry, SentPost } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
@@ -34,6 +35,24 @@ function bodyOf(content: string | Content, hasFiles: boolean): Content {
   const body = withoutContext(parts);
   if (body.length > 0 || hasFiles) return body;
   throw new ConclaveError("content-invalid", "a post needs at least one part or file");
+}
+
+/** Uploads a post's files concurrently, and reports their combined progress. */
+function attachAll(endpoint: Endpoint, files: readonly Blob[], options: AttachOptions): Promise<ContentPart[]> {
+  const { signal, onProgress } = options;
+  // `attach` rejects an `onProgress` that is not a function.
+  if (typeof onProgress !== "function") return Promise.all(files.map((file) => endpoint.attach(file, options)));
+  let bytes = 0;
+  const uploads = files.map((file) => {
+    let fileBytes = 0;
+    const onFileProgress = (progress: FileProgress): void => {
+      bytes += progress.bytes - fileBytes;
+      fileBytes = progress.bytes;
+      onProgress({ bytes, total: files.reduce((total, { size }) => total + size, 0) });
+    };
+    return endpoint.attach(file, { signal, onProgress: onFileProgress });
+  });
+  return Promise.all(uploads);
 }
 
 /**
@@ -86,7 +105,7 @@ export function sendPost(
     // nothing is awaited here, so posts stay in call order.
     if (files.length > 0) {
       await abortable(roster.checkPosting(), signal);
-      body.push(...(await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })))));
+      body.push(...(await attachAll(endpoint, files, { signal, onProgress })));
     }
     await waitForTurn(address, signal);
     await abortable(roster.checkPosting(), signal);

@@ -10,8 +10,8 @@ import type { Anchor } from "./rules/shown.js";
 import type { ConversationAddresses, ConversationSnapshot, Row } from "./rules/types.js";
 
 /**
- * Options for sending a post from a view. `onProgress` reports on the upload of each file. If `signal` aborts the call,
- * nothing is stored.
+ * Options for sending a post from a view. `onProgress` reports the combined progress of all the files. If `signal`
+ * aborts the call, nothing is stored.
  */
 export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
   /** Files to upload and attach, up to 25 MiB each. A `File` is attached under its own name. */

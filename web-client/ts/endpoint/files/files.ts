@@ -25,7 +25,7 @@ import { Semaphore } from "../../rules/util/semaphore.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
 /**
- * The progress of an upload or download. After a retry, `bytes` restarts from 0.
+ * The progress of an upload or download. `bytes` never decreases, so reports pause until a retry has caught up.
  * @inline
  */
 export interface FileProgress {
@@ -156,10 +156,13 @@ export class Files {
       throw invalidOptions("`onProgress` is not a function");
     const running = linkedController(options.signal, this.#lifetime.signal);
     const { signal } = running;
+    let reported = 0;
     const onBytes = (bytes: number): void => {
+      // A retry starts again from 0, and the full size is reported only after the transfer has succeeded.
+      if (bytes <= reported || bytes >= total) return;
+      reported = bytes;
       try {
-        // Report the full size only after the transfer has succeeded.
-        if (bytes < total) onProgress?.({ bytes, total });
+        onProgress?.({ bytes, total });
       } catch (thrown) {
         running.abort(thrown);
       }

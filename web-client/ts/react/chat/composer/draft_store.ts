@@ -102,14 +102,10 @@ export class DraftStore {
     const sending = new AbortController();
     this.#sending.set(id, sending);
     this.#set(draft);
-    // A progress report identifies its file only by size.
-    const uploaded = new Map(files.map(({ size }) => [size, 0]));
     const onProgress = ({ bytes, total }: { bytes: number; total: number }): void => {
       // Ignore late reports: after a post has failed, another of its uploads may still be in flight.
       if (this.#sending.get(id) !== sending) return;
-      uploaded.set(total, bytes);
-      const done = sum(uploaded.values()) / Math.max(sum(uploaded.keys()), 1);
-      this.#set(this.#draft.update(id, { kind: "sending", uploaded: done }));
+      this.#set(this.#draft.update(id, { kind: "sending", uploaded: bytes / Math.max(total, 1) }));
     };
     const storeAfter = this.#sync.flush();
     const options = { files, shown, reachedUpTo, storeAfter, replyTo: reply?.to, onProgress, signal: sending.signal };
@@ -140,5 +136,3 @@ export class DraftStore {
     for (const type of LEAVING_EVENTS) update(type, this.#onLeaving, { capture: true });
   }
 }
-
-const sum = (numbers: Iterable<number>): number => [...numbers].reduce((total, number) => total + number, 0);
