@@ -299,7 +299,7 @@ for (const loadsIt of [false, true])
     assert.deepEqual([before.gap, before.rows[0].followsGap], ["unread", true]);
     // The correction is post 3, below the greeting and the offer.
     const { marks } = await ann.row(YES, "certified");
-    assert.deepEqual(marks, loadsIt ? [] : [{ kind: "crossed", first: 3, last: 6 }]);
+    assert.deepEqual(marks, loadsIt ? [] : [{ kind: "crossed", isWarning: false, first: 3, last: 6 }]);
   });
 
 test("a correction stays buried below a post of her own, so each of her replies gets a note", async (t) => {
@@ -403,5 +403,5 @@ test("among four, a yes gets a note if a member moves his offer below someone el
   await ann.row(LOWER_OFFER, "certified");
   await ann.view.send(YES, { shown });
   assert.deepEqual(await ann.outcome(), noted("reordered"));
-  assert.deepEqual((await ann.row(YES, "certified")).marks, [{ kind: "reordered", order: [3, 2] }]);
+  assert.deepEqual((await ann.row(YES, "certified")).marks, [{ kind: "reordered", isWarning: false, order: [3, 2] }]);
 });

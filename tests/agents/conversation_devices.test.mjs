@@ -288,5 +288,8 @@ test("a reply is marked if a held device's post lies above the loaded page", asy
   await reader.send("Yes");
   const answered = await reader.when("her yes", ({ rows }) => rows.at(-1).mine);
   // The mark names only loaded posts, and the held one is not among them.
-  assert.deepEqual([rows[0].followsGap, answered.rows.at(-1).marks], [true, [{ kind: "crossed", first: 2, last: 3 }]]);
+  assert.deepEqual(
+    [rows[0].followsGap, answered.rows.at(-1).marks],
+    [true, [{ kind: "crossed", isWarning: false, first: 2, last: 3 }]],
+  );
 });

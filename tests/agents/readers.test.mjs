@@ -15,7 +15,7 @@ import { conversation, listDevices, retireDevice } from "../../target/client-pac
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
 import { AutoDownloads, useIsAutoDownload } from "../../target/client-package/dist/react/chat/post/auto_downloads.js";
 import { useLastingGap } from "../../target/client-package/dist/react/chat/use_chat_facts.js";
-import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
+import { checkExport, reportText, severityOf } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { AGENT } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -91,12 +91,14 @@ const PAGES = {
     parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: ".conclave-attachment bdi" },
     quotation: "blockquote",
     marks: ["[data-mark]", "data-mark"],
+    note: ".conclave-hint",
   },
   "the plain starter": {
     draw: async (_, position) => postItem((await conversation(ann, ben.address).load()).rows[position]),
     parts: { text: ".text", data: ".data", file: ".file" },
     quotation: "blockquote",
     marks: ["mark, small:not(.receipt, .wait, [class=''])", "class"],
+    note: "small",
   },
   "the page that checks a file": {
     readsReport: true,
@@ -104,6 +106,7 @@ const PAGES = {
     parts: { text: ".text", data: "pre", file: ".file" },
     quotation: ".replied",
     marks: [".warning[data-kind], .noted[data-kind]", "data-kind"],
+    note: ".noted",
   },
   "support's page": {
     readsReport: true,
@@ -114,6 +117,7 @@ const PAGES = {
     parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: "[data-kind=file]" },
     quotation: "blockquote",
     marks: ["mark[data-kind], .note[data-kind]", "data-kind"],
+    note: ".note",
   },
 };
 
@@ -143,6 +147,10 @@ function assertPage(page, post, { parts, quotation, marks }) {
   assert.deepEqual(
     Array.from(post.querySelectorAll(selector), (mark) => mark.textContent && mark.getAttribute(attribute)),
     marks,
+  );
+  assert.deepEqual(
+    Array.from(post.querySelectorAll(selector), (mark) => mark.matches(page.note)),
+    marks.map((kind) => severityOf([kind]) === "note"),
   );
 }
 

@@ -13,7 +13,6 @@ import {
   readContent,
   safeFileName,
 } from "@conclave/client";
-import { severityOf } from "@conclave/client/verify";
 import type { PostDisplay, PostMark, Quotation } from "@conclave/client/app";
 import { AgentError } from "./errors.js";
 
@@ -78,12 +77,12 @@ const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
  * and whether its author's device is retired. Positions are zero-based.
  */
 export function displayView({ quotation, marks, isRetired }: PostDisplay) {
-  const kinds = [...new Set(marks.map(({ kind }) => kind))];
+  const byKind = new Map(marks.map((mark) => [mark.kind, mark]));
   return {
     ...(isRetired && { retired: true }),
     ...(quotation !== undefined && { quotation: quotation === "not-shown" ? quotation : quotationView(quotation) }),
-    ...(kinds.length > 0 && {
-      marks: kinds.map((kind) => ({ kind, isWarning: severityOf([kind]) === "warning", text: MARK_TEXTS[kind] })),
+    ...(byKind.size > 0 && {
+      marks: Array.from(byKind.values(), ({ kind, isWarning }) => ({ kind, isWarning, text: MARK_TEXTS[kind] })),
     }),
   };
 }

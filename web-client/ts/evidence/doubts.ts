@@ -3,10 +3,10 @@
  * foreign letter, to distract the reader from a serious one. The headline, the findings and every truncated list of
  * messages therefore follow a single order, `RANKING`.
  */
+import { isNote, type Note, NOTES } from "../rules/display/notes.js";
 import type { Doubt, Finding } from "./finding.js";
 import { openEndText } from "./headline.js";
 import type { ReportedMessage } from "./messages.js";
-import { isNote, type Note, NOTES } from "./severity.js";
 import type { VerifiedExport } from "./verify.js";
 
 /**

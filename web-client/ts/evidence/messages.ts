@@ -7,16 +7,16 @@
  */
 import { type ShownPart, timeText } from "../rules/content/text.js";
 import { type AuthorState, displayOf, readingOf } from "../rules/display/display.js";
+import { isNote } from "../rules/display/notes.js";
 import { followedBy } from "../rules/display/order.js";
 import { Transcript } from "../rules/display/transcript.js";
 import type { Disguise } from "../rules/content/disguised_text.js";
-import type { PostMark, Quotation } from "../rules/display/types.js";
+import type { MarkReason, PostMark, Quotation } from "../rules/display/types.js";
 import type { AgentAddress, HistoryEntry, Post } from "../rules/types.js";
 import type { ExportVerification } from "./verify.js";
 import { type DatedPost, dateMarks } from "./dates.js";
 import type { ReportedFile } from "./files.js";
 import { namesText } from "./names.js";
-import { isNote } from "./severity.js";
 
 /** A warning or note that explains how a message could be misread. */
 export interface Mark {
@@ -90,7 +90,7 @@ const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
 const OWN_WORD = "That is the author's own claim.";
 const LEFT_OUT = "May answer a message that is not in this excerpt.";
 
-function markText(mark: PostMark, author: string, number: number): string {
+function markText(mark: MarkReason, author: string, number: number): string {
   switch (mark.kind) {
     case "other-posts":
       return `Earlier messages changed after the author was shown them, or there were too many to record. ${OWN_WORD} Ask ${author} what they were replying to.`;
@@ -173,7 +173,7 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
     const author = nameOf(post.author);
     const isBeforeFirstReply = firstReply < 0 || index < firstReply;
     const isReplyAcrossCut = repliesAcrossCut(post, transcript);
-    const found = display.marks.filter(({ kind }) => !(isReplyAcrossCut && kind === "stray-reply"));
+    const found: MarkReason[] = display.marks.filter(({ kind }) => !(isReplyAcrossCut && kind === "stray-reply"));
     // The `no-context` mark means that a reply does not record which posts its author was shown. A conversation view
     // adds it only where the order of posts suggests that one was slipped in before the reply. A report adds it to
     // every such reply, because no order can rule that out.

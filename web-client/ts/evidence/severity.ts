@@ -2,6 +2,7 @@
  * Classifies each doubt about a valid export as a warning, an open end (the file may be incomplete) or a harmless note.
  * The verdict is derived from this classification.
  */
+import { isNote } from "../rules/display/notes.js";
 import type { Doubt } from "./finding.js";
 
 /**
@@ -12,12 +13,6 @@ import type { Doubt } from "./finding.js";
  * - `note`: no effect. A note describes a single message, and notes are routine in honest conversations.
  */
 export type Severity = "warning" | "open-end" | "note";
-
-/** The doubts that are only notes and do not affect the verdict, most serious first. */
-export const NOTES = ["overtaking", "crossed", "reordered", "no-context", "left-out", "unchecked-file"] as const;
-export type Note = (typeof NOTES)[number];
-
-export const isNote = (doubt: Doubt): doubt is Note => NOTES.some((note) => note === doubt);
 
 /** Returns the highest severity among `doubts`, such as those of a finding, or `note` if the list is empty. */
 export function severityOf(doubts: readonly Doubt[]): Severity {

@@ -10,7 +10,7 @@ import { Recollection } from "./recollection.ts";
 import { RowCache } from "./row_cache.ts";
 import { needsEarlierPosts } from "./rows.ts";
 import { contextOf, lastSettledOf, START } from "./shown.ts";
-import { isNote } from "../../evidence/severity.ts";
+import { isNote } from "../../rules/display/notes.ts";
 import { reportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
 import { readContent } from "../../rules/content/read.ts";
@@ -92,10 +92,10 @@ for (const [name, posts, kinds] of [
 
 test("a note names exactly the posts that were slipped in or have changed places", () => {
   const markBelow = (...posts) => rowsOf(certified([HELLO, ...posts, YES])).at(-1).marks;
-  assert.deepEqual(markBelow(FIVE, THREE, ASIDE, ACCEPT), [{ kind: "crossed", first: 3, last: 3 }]);
-  assert.deepEqual(markBelow(FIVE, ACCEPT, ASIDE), [{ kind: "reordered", order: [4, 3] }]);
+  assert.deepEqual(markBelow(FIVE, THREE, ASIDE, ACCEPT), [{ kind: "crossed", isWarning: false, first: 3, last: 3 }]);
+  assert.deepEqual(markBelow(FIVE, ACCEPT, ASIDE), [{ kind: "reordered", isWarning: false, order: [4, 3] }]);
   assert.deepEqual(rowsOf(certified([FIVE, HELLO, ASIDE, ACCEPT, YES])).at(-1).marks, [
-    { kind: "reordered", order: [2, 1] },
+    { kind: "reordered", isWarning: false, order: [2, 1] },
   ]);
 });
 
@@ -159,7 +159,9 @@ test("a yes below unread posts in an older page is noted from the first of them"
   // verified at startup.
   for (const followsGap of [true, false]) {
     const yes = yesTo([{ ...row, followsGap }], { lastRead: { position: 1, hash: FIVE.hash } });
-    assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, [{ kind: "crossed", first: 3, last: 4 }]);
+    assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, [
+      { kind: "crossed", isWarning: false, first: 3, last: 4 },
+    ]);
   }
   const typedEarlier = rowsOf(certified([HELLO]));
   assert.equal(contextBelow(typedEarlier, { lastRead: { position: 1, hash: FIVE.hash } }).after, HELLO.hash);

@@ -42,7 +42,7 @@ test("direction marks that are too many to check are marked, however a post spre
   for (const content of [...spread(lines), [data([PRICE, "a".repeat(2_000)])]]) {
     const { parts, marks } = shown(content);
     assert.match(parts.at(-1).text, /⟨U\+200F/);
-    assert.deepEqual(marks[0], { kind: "disguise", disguise: "hidden-text" });
+    assert.deepEqual(marks[0], { kind: "disguise", isWarning: true, disguise: "hidden-text" });
   }
 });
 

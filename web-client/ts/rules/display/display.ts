@@ -11,9 +11,10 @@ import type { Content } from "../types.js";
 import { memoized } from "../util/memoized.js";
 import { disguisesOf } from "./disguises.js";
 import { firstCharacters, shortenedText } from "./excerpt.js";
+import { isNote } from "./notes.js";
 import { orderMarks } from "./order.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
-import type { PostDisplay, PostMark, Quotation } from "./types.js";
+import type { MarkReason, PostDisplay, PostMark, Quotation } from "./types.js";
 
 /** The approximate number of characters of a post that its quotation shows. */
 const QUOTED_LENGTH = 400;
@@ -36,7 +37,7 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
   const joinMarker = new TextMarker();
   const whole = joinedText(parts, joinMarker);
   const marks = disguisesOf(reading, parts, whole, marker).map(
-    (disguise): PostMark => ({ kind: "disguise", disguise }),
+    (disguise): MarkReason => ({ kind: "disguise", disguise }),
   );
   return {
     parts,
@@ -100,17 +101,19 @@ export function displayOf(
     text,
     at: context?.at,
     quotation: reply.quotation,
-    marks: [...orderMarks(transcript, index, context), ...reply.marks, ...disguises],
+    marks: [...orderMarks(transcript, index, context), ...reply.marks, ...disguises].map(markOf),
     isRetired: stateOf(post) === "retired",
   };
 }
+
+const markOf = (reason: MarkReason): PostMark => ({ ...reason, isWarning: !isNote(reason.kind) });
 
 function replyOf(
   transcript: Transcript,
   index: number,
   hash: string | undefined,
   stateOf: (post: TranscriptPost) => AuthorState,
-): Pick<PostDisplay, "quotation" | "marks"> {
+): { quotation: PostDisplay["quotation"]; marks: MarkReason[] } {
   if (hash === undefined) return { quotation: undefined, marks: [] };
   const target = transcript.indexOf(hash) ?? index;
   if (target >= index) {

@@ -9,7 +9,7 @@
 import type { PostContext } from "../content/read.js";
 import type { AgentAddress } from "../types.js";
 import type { Transcript } from "./transcript.js";
-import type { PostMark } from "./types.js";
+import type { MarkReason } from "./types.js";
 
 /**
  * The reason why a post listed in a context was not found: it is absent (`missing`), or may be in a part of the history
@@ -22,12 +22,12 @@ type NotFound = "missing" | "unchecked";
  * statement of which posts they had seen. There are none if the other members' posts above it are exactly those that
  * the author had seen, in the same order.
  */
-export function orderMarks(transcript: Transcript, index: number, context: PostContext | undefined): PostMark[] {
+export function orderMarks(transcript: Transcript, index: number, context: PostContext | undefined): MarkReason[] {
   if (context === undefined) return marksWithoutContext(transcript, index);
   if (context.otherPosts) return [{ kind: "other-posts" }];
   // If posts are missing from the transcript above this one, a post that its context refers to may not have arrived
   // yet, so report `unchecked` rather than `missing`.
-  const notFound = (kind: NotFound): PostMark[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
+  const notFound = (kind: NotFound): MarkReason[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
   const anchor = anchorOf(transcript, index, context.after);
   if (typeof anchor === "string") return notFound(anchor);
   // The posts that the context lists as seen, or a post slipped in among them, may precede the loaded range.
@@ -55,7 +55,7 @@ export function followedBy(transcript: Transcript, index: number, context: PostC
 }
 
 /** Returns whether a mark (a note or warning on a post) can change as later posts arrive or change. */
-export const dependsOnLaterPosts = ({ kind }: PostMark): boolean =>
+export const dependsOnLaterPosts = ({ kind }: MarkReason): boolean =>
   kind === "missing" || kind === "overtaking" || kind === "unchecked";
 
 const othersOf = (transcript: Transcript, index: number): AgentAddress[] =>
@@ -86,7 +86,7 @@ function indexesOf(transcript: Transcript, hashes: readonly string[] = []): numb
  * its context's `after` post (at index `anchor`) and are not in `announced`. The search uses the per-author index,
  * because scanning the range would take quadratic time for a long monologue.
  */
-function crossing(transcript: Transcript, index: number, anchor: number, announced: ReadonlySet<number>): PostMark[] {
+function crossing(transcript: Transcript, index: number, anchor: number, announced: ReadonlySet<number>): MarkReason[] {
   const unreached = othersOf(transcript, index).flatMap((author) => {
     let first = transcript.below(anchor, author);
     while (announced.has(first)) first = transcript.below(first, author);
@@ -104,7 +104,7 @@ function crossing(transcript: Transcript, index: number, anchor: number, announc
  * Returns an `overtaking` mark if a post appears above any of the posts that its author had already been shown, whose
  * indices are `listed`.
  */
-function overtaking(transcript: Transcript, index: number, listed: readonly number[]): PostMark[] {
+function overtaking(transcript: Transcript, index: number, listed: readonly number[]): MarkReason[] {
   const below = listed.filter((one) => one > index);
   return below.length === 0 ? [] : [{ kind: "overtaking", first: transcript.numberOf(Math.min(...below)) }];
 }
@@ -113,7 +113,7 @@ function overtaking(transcript: Transcript, index: number, listed: readonly numb
  * Returns a `reordered` mark if a post's author was shown posts in a different order from the transcript's. The mark
  * lists the range of posts that changed places.
  */
-function reordering(transcript: Transcript, shown: readonly number[]): PostMark[] {
+function reordering(transcript: Transcript, shown: readonly number[]): MarkReason[] {
   const sorted = shown.toSorted((one, other) => one - other);
   const hasMoved = (one: number, place: number): boolean => one !== sorted[place];
   if (!shown.some(hasMoved)) return [];
@@ -126,7 +126,7 @@ function reordering(transcript: Transcript, shown: readonly number[]): PostMark[
  * it replies to. That is the case if the previous post's author has posted at least twice since this author's last
  * post, because the later post could have been slipped in ahead of the reply.
  */
-function marksWithoutContext(transcript: Transcript, index: number): PostMark[] {
+function marksWithoutContext(transcript: Transcript, index: number): MarkReason[] {
   if (index === 0) return [];
   const meant = transcript.above(index - 1, transcript.at(index - 1).author);
   const lastOwn = transcript.above(index, transcript.at(index).author);

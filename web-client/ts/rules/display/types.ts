@@ -10,18 +10,20 @@ import type { AgentAddress } from "../types.js";
  * A reason why a post could be misread. Only the post's author vouches for which posts had reached them, so a mark is
  * not evidence against any other member. Post numbers start at 1, and are `undefined` until the post is certified.
  *
- * `crossed`, `overtaking`, `reordered` and `no-context` are *notes*, which are routine in honest conversations. The
- * other kinds are warnings.
- *
  * Any release may add, rename or remove kinds, so handle the ones that you do not know.
  *
  * @beta
  */
-export type PostMark =
+export type PostMark = {
   /**
-   * Uncertified posts changed after they were shown to this post's author, or there were more of them than the post can
-   * list as seen.
+   * Whether the mark is a warning. If not, it is a *note*, which is routine in honest conversations. Do not display a
+   * note as a warning.
    */
+  readonly isWarning: boolean;
+} /**
+ * Uncertified posts changed after they were shown to this post's author, or there were more of them than the post can
+ * list as seen.
+ */ & (
   | { readonly kind: "other-posts" }
   /**
    * The author was shown a post that is missing from the conversation, such as an offer that was later replaced or
@@ -55,7 +57,11 @@ export type PostMark =
   | { readonly kind: "no-context"; readonly meant: number | undefined }
   /** The post replies to a post that does not appear above it. */
   | { readonly kind: "stray-reply" }
-  | { readonly kind: "disguise"; readonly disguise: Disguise };
+  | { readonly kind: "disguise"; readonly disguise: Disguise }
+);
+
+/** A mark without its `isWarning`, which `displayOf` derives from the kind. */
+export type MarkReason<Mark = PostMark> = Mark extends unknown ? Omit<Mark, "isWarning"> : never;
 
 /**
  * A quotation of the post that a reply refers to, according to the reply's author. Two posts can start with the same

@@ -14,29 +14,14 @@ import { Parts } from "./parts.js";
 import type { Presenter } from "../presenter.js";
 
 /**
- * The CSS class, and so the severity, of each kind of mark (a note or warning shown beside a post). Posts that honest
- * members write at the same time routinely end up out of order, so the marks for that are only hints; as alerts, they
- * would teach users to ignore alerts.
+ * Returns the CSS class for a mark (a note or warning shown beside a post). Notes are only hints, because as alerts
+ * they would teach users to ignore alerts. So is `unchecked` on an uncertified post: after time offline, the newest
+ * posts are shown first, and what their authors had seen cannot be checked until the earlier posts arrive. The
+ * strongest style is for the warnings that a post may have been replaced.
  */
-const MARK_CLASSES: Record<PostMark["kind"], string> = {
-  "other-posts": "conclave-alert",
-  missing: "conclave-alert",
-  "stray-reply": "conclave-caution",
-  disguise: "conclave-caution",
-  unchecked: "conclave-caution",
-  overtaking: "conclave-hint",
-  crossed: "conclave-hint",
-  reordered: "conclave-hint",
-  "no-context": "conclave-hint",
-};
-
-/**
- * Returns the CSS class for a mark (a note or warning shown beside a post). On an uncertified post, `unchecked` is only
- * a hint: after time offline, the newest posts are shown first, and what their authors had seen cannot be checked until
- * the earlier posts arrive.
- */
-function classOf(kind: PostMark["kind"], { status }: Row): string {
-  return kind === "unchecked" && status !== "certified" ? "conclave-hint" : MARK_CLASSES[kind];
+function classOf({ kind, isWarning }: PostMark, { status }: Row): string {
+  if (!isWarning || (kind === "unchecked" && status !== "certified")) return "conclave-hint";
+  return kind === "other-posts" || kind === "missing" ? "conclave-alert" : "conclave-caution";
 }
 
 interface DisplayProps {
@@ -73,7 +58,7 @@ export function Display(props: DisplayProps): ReactNode {
   const formatsText = useContext(RenderTextContext) !== undefined;
   // Deduplicate the post's warnings by their text, because different kinds of spoofing (`disguise` marks) can have the
   // same wording.
-  const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, author), mark.kind]));
+  const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, author), mark]));
   return (
     <>
       <div className="conclave-bubble" data-hash={row.hash}>
@@ -82,8 +67,8 @@ export function Display(props: DisplayProps): ReactNode {
             certified. */}
         <Parts key={row.hash} hash={row.hash} parts={row.parts} row={formatsText ? row : undefined} show={show} />
       </div>
-      {Array.from(marks, ([text, kind]) => (
-        <p key={text} className={classOf(kind, row)} data-mark={kind}>
+      {Array.from(marks, ([text, mark]) => (
+        <p key={text} className={classOf(mark, row)} data-mark={mark.kind}>
           {text}
         </p>
       ))}

@@ -20,12 +20,6 @@ const MARKS = {
   disguise: "This post contains characters or data that could be misleading. Read it carefully.",
 };
 
-/**
- * The kinds of mark on a post that are shown as plain notes rather than highlighted warnings, because they are common
- * in honest conversations.
- */
-const NOTES = ["crossed", "overtaking", "reordered", "no-context"];
-
 function make(tag, className, ...children) {
   const made = Object.assign(document.createElement(tag), { className });
   made.append(...children.filter(Boolean));
@@ -82,7 +76,7 @@ export function postItem(row, isChanged, members = []) {
     row.followsGap && make("mark", "", "Some posts above this one are not shown."),
     row.quotation && quote(row.quotation),
     ...row.parts.map(part),
-    ...row.marks.map(({ kind }) => make(NOTES.includes(kind) ? "small" : "mark", kind, MARKS[kind] ?? kind)),
+    ...row.marks.map(({ kind, isWarning }) => make(isWarning ? "mark" : "small", kind, MARKS[kind] ?? kind)),
     isChanged && make("mark", "changed", "A different post was shown here earlier. Make sure you read this one."),
     row.isRetired &&
       make("mark", "retired", "This came from a retired or suspended device. Someone else may have written it."),
