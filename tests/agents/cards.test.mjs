@@ -36,7 +36,7 @@ const optionsOf = (name) => ({ url: deployment.url, name, store: path.join(folde
 const describeData = ({ price }, from) => price && `${price} francs, says ${from}`;
 
 /** Draws Ann's list and her chat. `cards` has every argument that `renderData` got. */
-function draw(t, address, props = {}) {
+function draw(t, address, { endpoint = ann, ...props } = {}) {
   const page = document.createElement("div");
   const app = createRoot(page, { onCaughtError() {} });
   const cards = [];
@@ -46,7 +46,7 @@ function draw(t, address, props = {}) {
   }
   const all = { address, renderData, describeData, ...props };
   const update = (more) =>
-    app.render(h(ConclaveProvider, { endpoint: ann }, h(ConversationList, all), h(Chat, { ...all, ...more })));
+    app.render(h(ConclaveProvider, { endpoint }, h(ConversationList, all), h(Chat, { ...all, ...more })));
   update();
   t.after(() => app.unmount());
   const texts = (selector) => Array.from(page.querySelectorAll(selector), (one) => one.textContent);
@@ -95,6 +95,19 @@ test("a card keeps its post's other parts and its JSON, takes one reply, and kno
   assert.partialDeepStrictEqual(next.cardOf(5), { canReply: false, replies: [{ mine: true, text: "Yes" }] });
   next.update({ isEnded: true });
   await until("the ended chat's card", () => !next.cardOf(6).canReply);
+});
+
+test("the chat takes no reply to an invitation's preview, says why, and opens once it is accepted", async (t) => {
+  await using endpoint = await Endpoint.open({ ...optionsOf("cautious"), accept: "none" });
+  await using seller = await Endpoint.open(optionsOf("seller"));
+  await seller.send(endpoint.address, [data({ price: 7 })], { until: "stored" });
+  const page = draw(t, seller.address, { endpoint });
+  const notice = await page.find(".conclave-notice", '{"price":7}');
+  assert.deepEqual([page.texts("textarea"), page.cards], [[], []]);
+  assert.match(notice.textContent, /Accept the invitation to reply\./);
+  (await page.find("button", "Accept")).click();
+  await page.whenOpen(7);
+  await page.find("textarea");
 });
 
 test("a reply that fails is shown in the app's words, and the card takes another when she removes it", async (t) => {

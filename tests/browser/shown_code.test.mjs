@@ -409,7 +409,7 @@ describe("the code that we show", () => {
     await context.route(/\/(app\/|src\/)/, (route) => {
       const file = new URL(route.request().url()).pathname.replace("/app/", "/index.html");
       const body = read(`apps/cli/init/templates/plain${file}`)
-        .replace('url: "/conclave"', "url: location.origin")
+        .replace('url: "/conclave"', 'url: location.origin, accept: "none"')
         .replace('"@conclave/client"', '"/client/index.js"')
         .replace('"@conclave/client/app"', '"/client/app.js"');
       const contentType = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css" }[path.extname(file)];
@@ -433,7 +433,10 @@ describe("the code that we show", () => {
         .waitFor();
       assert.equal(await page.getByRole("alert").textContent(), "");
     };
-    await send("starter", "to both");
+    await bob.send("agent:starter", "to both", { until: "stored" });
+    await second.getByText("Accept the invitation to reply.").waitFor();
+    assert.equal(await second.getByLabel("Message").isVisible(), false);
+    await second.getByRole("button", { name: "Accept" }).click();
     await second.getByLabel("Message").fill("from the second");
     await second.getByText("Send", { exact: true }).click();
     for (const page of [first, second]) for (const text of ["to both", "from the second"]) await shows(page, text);

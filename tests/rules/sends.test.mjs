@@ -57,6 +57,21 @@ test("a cancelled send is either rejected or stored, and never both", async (t) 
   assert.deepEqual(await cancelAt(process, "call", (operation) => operation === "send"), ["stored", 1]);
 });
 
+test("a view neither uploads nor stores a reply to a waiting invitation until it is accepted", async (t) => {
+  const { world, process } = await authorWithView();
+  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const { endpoint } = new Process(new Engine(world, identityOf("cautious"), { admitsAll: false }));
+  await done(conversation(process.endpoint, endpoint.address).send("5 million"));
+  const attach = t.mock.method(endpoint, "attach", async () => ({ type: "text", text: "a file" }));
+  const view = conversation(endpoint, process.endpoint.address);
+  assert.equal(await done(outcomeOf(view.send("Yes, before loading"))), "certification-unavailable");
+  await done(view.subscribe(() => undefined));
+  assert.equal(view.get().invitation.preview, "5 million");
+  assert.equal(await done(outcomeOf(view.send("Yes", { files: [new Blob(["a file"])] }))), "certification-unavailable");
+  assert.deepEqual([attach.mock.callCount(), view.get().rows], [0, []]);
+  assert.equal(await done(outcomeOf(view.accept().then(() => view.send("Yes")))), "stored");
+});
+
 test("`close` also waits for a send that starts while it is waiting", async () => {
   const { world, process, view, storedPosts } = await authorWithView();
   const { endpoint } = process;

@@ -109,7 +109,7 @@ export const MISTAKES = {
     right: ' || event.kind === "missed"',
     wrong: "",
     foundBy: "a view shows what the export has",
-    seed: 9,
+    seed: 12,
   },
   "a-row-shows-less-than-the-report": {
     file: "web-client/ts/rules/display/display.ts",
@@ -158,7 +158,7 @@ export const MISTAKES = {
     right: " && !seen.has(hash)",
     wrong: "",
     foundBy: "the list agrees with the conversations",
-    seed: 2,
+    seed: 4,
   },
   "showing-a-post-marks-it-as-read": {
     file: "web-client/ts/conversations/unread.ts",
@@ -200,7 +200,7 @@ export const MISTAKES = {
     right: "const ended = new Set",
     wrong: "return; const ended = new Set",
     foundBy: "a sign-out leaves no post unsent",
-    seed: 4,
+    seed: 10,
   },
   "one-quota-fills-every-view": {
     file: "web-client/ts/conversations/view.ts",

@@ -104,7 +104,8 @@ export function isFair(world, { error, engine, side, parties, isFirst, calledAt 
     case "device-retired":
       return registry.isRetired(engine.address);
     case "certification-unavailable":
-      return error.retryable ? side.unfinished.size >= limits.unfinishedPosts : hasRetiredMember(world, side);
+      if (error.retryable) return side.unfinished.size >= limits.unfinishedPosts;
+      return side.verdict === "waits" || hasRetiredMember(world, side);
     case "blocked":
       return engine.contacts.blocks(side);
     case "forgotten":

@@ -13,7 +13,6 @@ import type { Address, Content, ContentPart, HistoryEntry, SentPost } from "../r
 import { abortable } from "../rules/util/abort.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
-import type { Roster } from "./roster.js";
 import type { Discrepancies } from "./rules/recollection.js";
 import { contextOf, type Shown } from "./rules/shown.js";
 import type { Row } from "./rules/types.js";
@@ -65,7 +64,8 @@ export type Recalled = Pick<Shown, "changed" | "absent" | "lastRead">;
 interface Sender {
   readonly endpoint: Endpoint;
   readonly address: Address;
-  readonly roster: Roster;
+  /** Rejects if the view cannot post now. */
+  readonly checkPosting: () => Promise<void>;
   /** The rows that count as shown to the author, unless the `shown` option overrides them. */
   readonly lastShown: readonly Row[];
   /**
@@ -83,7 +83,7 @@ interface Sender {
 
 /** Uploads a post's files, adds its context and stores it for sending. Implements `ConversationActions.send`. */
 export function sendPost(
-  { endpoint, address, roster, lastShown, earlier, recall, onReported }: Sender,
+  { endpoint, address, checkPosting, lastShown, earlier, recall, onReported }: Sender,
   content: string | Content,
   options: ConversationSendOptions,
 ): Promise<SentPost> {
@@ -104,11 +104,11 @@ export function sendPost(
     // Upload before joining the conversation's send queue, so that only this post waits for its files. Without files,
     // nothing is awaited here, so posts stay in call order.
     if (files.length > 0) {
-      await abortable(roster.checkPosting(), signal);
+      await abortable(checkPosting(), signal);
       body.push(...(await attachAll(endpoint, files, { signal, onProgress })));
     }
     await waitForTurn(address, signal);
-    await abortable(roster.checkPosting(), signal);
+    await abortable(checkPosting(), signal);
     if (storeAfter) await abortable(storeAfter, signal);
     const recalled = await abortable(recalling, signal);
     const context = contextOf({ ...rows, ...recalled });

@@ -6,7 +6,7 @@
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Wait } from "../rules/events.js";
-import type { Address, AgentAddress, Content, GroupAddress, SentPost } from "../rules/types.js";
+import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { InvitationPreview } from "./invitation_preview.js";
 import { LiveValue } from "./live.js";
@@ -161,7 +161,7 @@ export class View implements ConversationView {
     const sender = {
       endpoint,
       address: this.address,
-      roster: this.#roster,
+      checkPosting: () => this.#checkPosting(),
       lastShown: this.#shown,
       earlier: this.#loaded?.earlier ?? [],
       recall: () => this.#recall(),
@@ -246,6 +246,21 @@ export class View implements ConversationView {
     if (agent === undefined)
       throw new ConclaveError("invalid-address", "use `Endpoint.block` to block a member of a group");
     await endpoint.block(agent);
+  }
+
+  /**
+   * Checks that the roster allows posting, and that no invitation is waiting. An invitation's preview is not a row, so
+   * a reply's context could not list it, and the stranger could replace it without causing a warning.
+   */
+  async #checkPosting(): Promise<void> {
+    const { endpoint } = this.#services;
+    await this.#roster.checkPosting();
+    const isWaiting = (invitation: Pick<Invitation, "address" | "isWaiting">): boolean =>
+      invitation.isWaiting && invitation.address === this.address;
+    // The snapshot and the state cost no read, but can lag behind a call to `accept`, so confirm with the store.
+    const mayBeWaiting = this.#live.get().invitation?.isWaiting || endpoint.state.invitations.some(isWaiting);
+    if (mayBeWaiting && (await endpoint.invitations()).some(isWaiting))
+      throw new ConclaveError("certification-unavailable", "the invitation is still waiting: call `accept` first");
   }
 
   /**

@@ -124,13 +124,13 @@ export interface ConversationMember {
 
 /**
  * A stranger's request to start a conversation. Respond with {@link ConversationActions.accept} or
- * {@link ConversationActions.block}, or by sending a post.
+ * {@link ConversationActions.block} or, unless `isWaiting` is set, by sending a post.
  */
 export interface ConversationInvitation {
   readonly from: Party;
   /**
    * Whether the endpoint holds off reading the conversation until the invitation is accepted. See the `accept` option
-   * of `Endpoint.open`.
+   * of `Endpoint.open`. Until then {@link ConversationActions.send} fails, so hide the message field.
    */
   readonly isWaiting: boolean;
   /**

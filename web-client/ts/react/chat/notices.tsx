@@ -13,9 +13,12 @@ function textOf(notice: Notice, show: Presenter): string | undefined {
   switch (notice.kind) {
     case "error":
       return words.error(notice.error);
-    case "invitation":
+    case "invitation": {
+      const text = words.invitation(show.name(notice.from));
+      return notice.isWaiting ? `${text} ${words.acceptToReply}` : text;
+    }
     case "newDevice":
-      return words[notice.kind](show.name(notice.from));
+      return words.newDevice(show.name(notice.from));
     case "awaited":
       return words.awaited(
         show.someNames(notice.members),

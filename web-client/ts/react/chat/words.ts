@@ -286,6 +286,8 @@ export interface ChatWords {
    * The label before the preview of a stranger's first post, shown while the conversation is waiting to be accepted.
    */
   readonly preview: string;
+  /** The sentence that follows `invitation` while the message field is hidden until the user accepts. */
+  readonly acceptToReply: string;
   /** Returns the banner shown when a member uses a device that the user has not accepted. */
   readonly newDevice: (name: string) => string;
   /** The label of the button that accepts an invitation or a new device. */
@@ -514,6 +516,7 @@ export const CHAT_WORDS: ChatWords = {
     `The key that identifies ${names} has changed. Someone else may be able to read and send posts under that name.`,
   invitation: (name) => `${name} wants to talk.`,
   preview: "Not certified:",
+  acceptToReply: "Accept the invitation to reply.",
   newDevice: (name) => `${name} has a new device. Posts sent from it are hidden until you accept the device.`,
   accept: "Accept",
   block: "Block",

@@ -8,7 +8,7 @@ import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../../conversations/rules/address.js";
 import { partiesOf, partyOfMember } from "../../../conversations/rules/membership.js";
 import { isStopped } from "../../../conversations/rules/needs_author.js";
-import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
+import type { ConversationInvitation, ConversationSnapshot } from "../../../conversations/rules/types.js";
 import { areSameParties, type NoticedWait, stepOf } from "./outcome.js";
 
 /** Conditions affecting a conversation that come from the endpoint's state rather than from the conversation's view. */
@@ -78,7 +78,7 @@ export type Notice =
         | "paused";
     }
   | { readonly kind: "missed"; readonly canDismiss: boolean }
-  | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
+  | ({ readonly kind: "invitation" } & ConversationInvitation)
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
   | {
       readonly kind: "awaited";
@@ -205,7 +205,7 @@ function withAdvice(cause: Notice | undefined, facts: ChatFacts): Notice[] {
  */
 function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
   if (isBlocked) return [{ kind: "blocked" }];
-  if (invitation !== undefined) return [{ kind: "invitation", from: invitation.from, preview: invitation.preview }];
+  if (invitation !== undefined) return [{ kind: "invitation", ...invitation }];
   return isFull ? [{ kind: "full" }] : [];
 }
 
@@ -284,5 +284,6 @@ export function writingOf(facts: ChatFacts): Writing {
   const { view, connection } = facts;
   const isUnusable = connection.status === "failed" || (view.error !== undefined && !view.error.retryable);
   if (isUnusable || finalNotice(facts) !== undefined || view.isBlocked || view.hasNewer) return "closed";
+  if (view.invitation?.isWaiting) return "closed";
   return view.isLoading || facts.isLoadingUnread || connection.status === "opening" ? "early" : "open";
 }

@@ -33,7 +33,7 @@ function findUnanswered(rows: readonly Row[]) {
  */
 export function Conversation() {
   const { address, select } = useSelectedConversation();
-  const { members, rows, hasNewer, isEnded, send } = useConversation(address);
+  const { members, rows, hasNewer, isEnded, invitation, send } = useConversation(address);
   const hasAssistant = !isEnded && members.some(({ agent }) => agent === ASSISTANT);
   const unanswered = hasAssistant && !hasNewer ? findUnanswered(rows) : undefined;
 
@@ -50,7 +50,7 @@ export function Conversation() {
         verifyUrl="/conclave/verify/"
         autoFocus
       >
-        {hasAssistant && (
+        {hasAssistant && !invitation?.isWaiting && (
           <Action className="new-chat" run={() => send("New chat")}>
             New chat
           </Action>

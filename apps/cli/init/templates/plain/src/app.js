@@ -107,15 +107,20 @@ function chat(endpoint) {
   };
   // Keep the focus in the text field, so that a phone's keyboard stays open.
   element("submit").onmousedown = (event) => event.preventDefault();
+  element("accept").onclick = () => talk.accept().catch(showProblem);
   element("older").onclick = () => talk.loadOlder().catch(showProblem);
   element("export").onclick = () => save(talk).catch(showProblem);
   element("chat").hidden = false;
 }
 
 function show(snapshot) {
-  const { rows, members, hasOlder, changedRows } = snapshot;
+  const { rows, members, hasOlder, changedRows, invitation } = snapshot;
   element("posts").replaceChildren(...rows.map((row) => postItem(row, changedRows.includes(row.key), members)));
   element("older").hidden = !hasOlder;
+  // The view reads and sends nothing while an invitation is waiting, for example because strangers' posts have used up
+  // their storage quota.
+  element("invitation").hidden = !invitation?.isWaiting;
+  element("send").hidden = Boolean(invitation?.isWaiting);
   // The browser lays out this screen reader element even though it is hidden, so give it only the start of a long text.
   const [start, more] = textBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
   readOut("newest", more ? `${start}…` : start);
