@@ -215,7 +215,7 @@ test("excerpts are compared by their records, wherever each file starts", async 
       assert.equal(headline, "The files cannot be compared");
 });
 
-test("a comparison warns if one name has two keys, and only then", async () => {
+test("a comparison warns if one name, or two that look alike, have two keys, and only then", async () => {
   const report = await check(sample, { key });
   const fileOf = (conversationId, ...members) => ({ ...report, result: { ...report.result, conversationId, members } });
   const member = (name, x, user) => ({
@@ -239,6 +239,17 @@ test("a comparison warns if one name has two keys, and only then", async () => {
   assert.match(moved.summary, /two devices/);
 
   assert.equal(compare(fileOf("first", shop, laptop), fileOf("second", shop, courier)).kind, "unrelated");
+  for (const [real, imitation] of [
+    ["alice@example.org", "Alice@example.org"],
+    ["alice@example.org", "a1ice@exarnple.org"],
+  ]) {
+    const files = [member("u-one", "6", `user:${real}`), member("u-other", "7", `user:${imitation}`)];
+    const { kind, headline, summary } = compare(fileOf("first", shop, files[0]), fileOf("second", shop, files[1]));
+    assert.deepEqual([kind, headline], ["two-keys", `${imitation} and ${real} have different keys in the two files`]);
+    assert.match(summary, /^The names look alike, so one of the files may be forged/);
+  }
+  assert.equal(compare(fileOf("first", shop), fileOf("second", member("sh0p", "2"))).kind, "two-keys");
+
   const withBothDevices = fileOf("first", shop, laptop, phone);
   assert.equal(compare(withBothDevices, withBothDevices).kind, "same");
 });

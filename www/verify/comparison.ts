@@ -7,6 +7,7 @@
  */
 import {
   type Finding,
+  looksAlike,
   type Member,
   namesText,
   type Report,
@@ -20,7 +21,7 @@ export interface Comparison {
    * - `same`: both have the same messages.
    * - `longer`: one has all messages of the other, and more.
    * - `conflict`: they have different messages with the same predecessor.
-   * - `two-keys`: one name has different keys in the two files, so they may have different authors.
+   * - `two-keys`: one name, or two that look alike, have different keys in the two files, so the authors may differ.
    * - `unrelated`: they are of different conversations, one of them is invalid, or neither contains the other.
    */
   readonly kind: "same" | "longer" | "conflict" | "two-keys" | "unrelated";
@@ -76,11 +77,11 @@ const nameText = (member: Member): string => namesText([member], [member]);
 /** A device goes by its user. The prefix is dropped, because a reader could take an agent for the user of that name. */
 const nameOf = ({ agent, user }: Member): string => (user ?? agent).replace(/^\w+:/, "");
 
-/** Returns the members of both files whose name appears in the other file too, but never with their key. */
+/** Returns the members of both files whose name or a look-alike appears in the other file, but never with their key. */
 function withOtherKeys(one: readonly Member[], other: readonly Member[]): Member[] {
   const hasOtherKey = (member: Member, others: readonly Member[]): boolean => {
     const namesakes = others.filter(
-      (namesake) => nameOf(namesake) === nameOf(member) || namesake.agent === member.agent,
+      (namesake) => looksAlike(nameOf(namesake), nameOf(member)) || namesake.agent === member.agent,
     );
     return namesakes.length > 0 && namesakes.every(({ publicKey }) => publicKey.x !== member.publicKey.x);
   };
@@ -95,17 +96,24 @@ function keysText({ result }: Report, members: readonly Member[]): string {
     .join(" ");
 }
 
+/** Says how these members can have different keys in the two files. */
+function causeText(members: readonly Member[]): string {
+  const names = members.map(nameOf);
+  if (names.some((name) => names.some((other) => other !== name && looksAlike(name, other))))
+    return "The names look alike, so one of the files may be forged by someone who imitated a name.";
+  return members.every(({ user }) => user !== undefined)
+    ? "Each device signs with its own key, so this is normal for someone with two devices. But a forger with their login, or the server's operator, can add a device too."
+    : "A name should have only one signing key, so one of the files may be forged.";
+}
+
 /** A server's operator can issue any name again, and then forge a whole conversation that is valid by itself. */
 function twoKeys(members: readonly Member[], reports: readonly Report[]): Comparison {
   const names = [...new Set(members.map(nameText))].sort();
   const who = new Intl.ListFormat("en-GB").format(names);
-  const cause = members.every(({ user }) => user !== undefined)
-    ? "Each device signs with its own key, so this is normal for someone with two devices. But a forger with their login, or the server's operator, can add a device too."
-    : "A name should have only one signing key, so one of the files may be forged.";
   return {
     kind: "two-keys",
     headline: `${who} ${names.length === 1 ? "has" : "have"} different keys in the two files`,
-    summary: `${cause} Before you rely on either file, ask ${who} whether they took part in both. To see the verdict for each file, check it on its own.`,
+    summary: `${causeText(members)} Before you rely on either file, ask ${who} whether they took part in both. To see the verdict for each file, check it on its own.`,
     notes: reports.map((report, index) => `${noteOn(report, index)} ${keysText(report, members)}`),
     starts: [0, 0],
     shared: 0,

@@ -48,6 +48,17 @@ function shapeOf(name: string): string {
     .replaceAll("vv", "w");
 }
 
+/**
+ * Returns whether two names or user ids are equal or easily confused, such as "alice" and "A1ice".
+ *
+ * Exported for Conclave's own tools. It may change or be removed in any release.
+ *
+ * @beta
+ */
+export function looksAlike(one: string, other: string): boolean {
+  return shapeOf(one) === shapeOf(other);
+}
+
 /** Returns the members whose name looks like another member's, such as "alice" and "a1ice". */
 export function lookalikes(members: readonly Member[]): Member[] {
   const shapes = members.map(({ agent }) => shapeOf(nameIn(members, agent)));
