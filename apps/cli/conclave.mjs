@@ -11,7 +11,8 @@ const SUBCOMMANDS = new Map([
     { summary: "Package what `dev` serves into a folder for your own Linux server", module: "./bundle/main.mjs" },
   ],
   ["operate", { summary: "Inspect, repair, back up and restore a running deployment", module: "./operate/main.mjs" }],
-  ["verify", { summary: "Verify an exported history offline", module: "./verify/main.mjs" }],
+  // `verify` exits with 1 for an invalid file, so its own failures need a different status.
+  ["verify", { summary: "Verify an exported history offline", module: "./verify/main.mjs", failureStatus: 7 }],
 ]);
 
 const HELP = `Certified conversations, in which the members sign and store every post.
@@ -27,18 +28,26 @@ Run \`conclave COMMAND --help\` for help with a command, or \`conclave --version
 process.exitCode = await run(process.argv.slice(2));
 
 async function run(/** @type {string[]} */ [name, ...words]) {
+  const subcommand = SUBCOMMANDS.get(name);
+  const failureStatus = subcommand?.failureStatus ?? 1;
+  // Node itself exits with 1 after an uncaught exception.
+  if (failureStatus !== 1) {
+    process.on("uncaughtException", (error) => {
+      console.error(error);
+      process.exit(failureStatus);
+    });
+  }
   // Detect an outdated Node by its lack of `getBuiltinModule`, which the client needs. This file has no static imports,
   // so that old versions get as far as this check.
   if (typeof process.getBuiltinModule !== "function") {
     console.error(`error: Node ${process.versions.node} is too old; install a current version from https://nodejs.org`);
-    return 1;
+    return failureStatus;
   }
-  const subcommand = SUBCOMMANDS.get(name);
   if (subcommand) {
     // Only the assembled package has `dist`, and only a repository checkout has `tools`.
     if (process.getBuiltinModule("node:fs").existsSync(new URL("dist", import.meta.url)))
-      return (await import(subcommand.module)).main(`conclave ${name}`, words);
-    return (await import("./tools/run_in_checkout.mjs")).runInCheckout(name, subcommand.module, words);
+      return (await import(subcommand.module)).main(`conclave ${name}`, words, failureStatus);
+    return (await import("./tools/run_in_checkout.mjs")).runInCheckout(name, subcommand.module, words, failureStatus);
   }
   if (["--version", "-v", "-V"].includes(name)) {
     console.log((await import("./shared/package.mjs")).manifest.version);

@@ -57,7 +57,7 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
     findings: [{ topic: "wording", support: "partial" }],
   });
   machine.project.write("bob.jsonl", fs.readFileSync(machine.file("bob.jsonl"), "utf8").replace('"one"', '"ten"'));
-  assert.partialDeepStrictEqual(await alice("verify", "bob.jsonl"), { exit: 1, error: { code: "not-verified" } });
+  assert.partialDeepStrictEqual(await alice("verify", "bob.jsonl"), { exit: 1, verified: false, verdict: "failed" });
 });
 
 test("invitations are listed, accepted and blocked", async () => {

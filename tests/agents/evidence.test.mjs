@@ -89,9 +89,8 @@ test("the command exports with confirmations, and reports success only for a com
 test("the command says that an export in an older format is too old", async () => {
   const exported = await (await alice.export(GROUP)).text();
   machine.project.write("older.jsonl", exported.replace('"version":4}\n', '"version":3}\n'));
-  const { exit, error } = await machine.command("", "verify", "older.jsonl", "--key", JSON.stringify(key));
-  assert.deepEqual([exit, error.code], [1, "not-verified"]);
-  assert.match(error.message, /too old for this checker/);
+  const { exit, verdict, headline } = await machine.command("", "verify", "older.jsonl", "--key", JSON.stringify(key));
+  assert.deepEqual([exit, verdict, headline], [1, "failed", "This file is too old for this checker"]);
 });
 
 test("a timestamp verifies under the first key after a rotation that the exporter has not seen", async () => {

@@ -8,12 +8,14 @@ import { before, test } from "node:test";
 import { conversation, serve } from "../../target/client-package/dist/app.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AGENT, Child } from "../support/machine.mjs";
-import { copyCommand } from "../support/project.mjs";
+import { copyCommand, root } from "../support/project.mjs";
 import { SOON_MS } from "../support/until.mjs";
 import { groupOf, viewSuite, watched } from "../support/views.mjs";
 
 const { open, device, folder } = viewSuite();
 const CLI = path.join(folder.path, "cli");
+const CHECKERS = [path.join(CLI, "conclave.mjs"), AGENT];
+const SAMPLE = path.join(root, "www/verify/sample.jsonl");
 before(() => copyCommand(CLI));
 
 const kindsOf = ({ messages }) => messages.map(({ marks }) => marks.map(({ kind }) => kind));
@@ -47,7 +49,7 @@ async function writeAtOnce(views, contentOf) {
 
 const exportOf = (view, options) => view.export({ within: SOON_MS, ...options });
 
-/** Runs `conclave verify` and `conclave-agent verify`. Returns the exit status and the output of each. */
+/** Runs `conclave verify` and `conclave-agent verify`, which must agree. Returns their exit status and output. */
 async function runCheckers(file, key, ...flags) {
   const saved = path.join(folder.path, "checked.jsonl");
   fs.writeFileSync(saved, await file.bytes());
@@ -55,8 +57,10 @@ async function runCheckers(file, key, ...flags) {
     const child = new Child([process.execPath, program, "verify", saved, "--key", JSON.stringify(key), ...flags], {});
     return { exit: await child.ended, output: child.lines.join("\n") };
   };
-  const [cli, agent] = await Promise.all([path.join(CLI, "conclave.mjs"), AGENT].map(run));
-  return { cli, agent };
+  const [cli, agent] = await Promise.all(CHECKERS.map(run));
+  assert.ok(cli.output === agent.output, `${cli.output.slice(0, 200)}\ndiffers from\n${agent.output.slice(0, 200)}`);
+  assert.equal(cli.exit, agent.exit);
+  return cli;
 }
 
 test("messages that cross in a pair are green, with a note on the second", async () => {
@@ -125,29 +129,70 @@ test("both commands show every message of a green file with its notes, and exit 
   const [{ rows }] = await allCertified(views, 3);
   const file = await exportOf(views[0]);
 
-  for (const { exit, output } of Object.values(await runCheckers(file, key))) {
-    assert.equal(exit, 0, output);
-    assert.match(output, /\| Hello\n.*\| Is it this one\?\n.*\n {2}Note: File 1: It was not supplied/s);
-    assert.match(output, /\| Yes\n {2}Note: Written without seeing message 2\./);
-  }
+  const asText = await runCheckers(file, key);
+  assert.equal(asText.exit, 0, asText.output);
+  assert.match(asText.output, /\| Hello\n.*\| Is it this one\?\n.*\n {2}Note: File 1: It was not supplied/s);
+  assert.match(asText.output, /\| Yes\n {2}Note: Written without seeing message 2\./);
   const asJson = await runCheckers(file, key, "--json");
-  for (const { exit, output } of Object.values(asJson)) {
-    const report = JSON.parse(output);
-    assert.deepEqual([exit, report.verdict, kindsOf(report)], [0, "verified", [[], ["unchecked-file"], ["crossed"]]]);
-    assert.deepEqual(
-      report.messages.map(({ parts }) => parts[0].text),
-      ["Hello", "Is it this one?", "Yes"],
-    );
-  }
+  const report = JSON.parse(asJson.output);
+  assert.deepEqual([asJson.exit, report.verdict, report.verified], [0, "verified", true]);
+  assert.deepEqual(kindsOf(report), [[], ["unchecked-file"], ["crossed"]]);
+  assert.deepEqual(
+    report.messages.map(({ parts }) => parts[0].text),
+    ["Hello", "Is it this one?", "Yes"],
+  );
   const fileKey = rows[1].content.find(({ value }) => value?.conclave === "file").value.key;
   assert.ok((await file.text()).includes(fileKey));
-  assert.ok(!asJson.agent.output.includes(fileKey), "a model must not get the key of a file");
+  assert.ok(!asJson.output.includes(fileKey), "a model must not get the key of a file");
 
   await endpoints[1].close();
   const unconfirmed = await exportOf(views[0], { within: 0 });
-  for (const flags of [[], ["--json"]])
-    for (const { exit, output } of Object.values(await runCheckers(unconfirmed, key, ...flags))) {
-      assert.equal(exit, 6, output);
-      assert.match(output, /Later messages may be missing\. Ask user \\?"kim/);
-    }
+  for (const flags of [[], ["--json"]]) {
+    const { exit, output } = await runCheckers(unconfirmed, key, ...flags);
+    assert.equal(exit, 6, output);
+    assert.match(output, /Later messages may be missing\. Ask user \\?"kim/);
+  }
+});
+
+test("deeply nested data does not inflate the JSON, and a red file has the same fields", async () => {
+  const { endpoints, views, key } = await meet("lea", "max");
+  const value = JSON.parse(`${"[".repeat(60)}${Array(15_000).fill(0)}${"]".repeat(60)}`);
+  await endpoints[1].send(groupOf(...endpoints), [{ type: "data", value }]);
+  await allCertified(views, 2);
+  const file = await exportOf(views[0]);
+  const green = await runCheckers(file, key, "--json");
+  assert.equal(green.exit, 0);
+  assert.ok(green.output.length < file.size, `${green.output.length} characters for ${file.size} bytes`);
+
+  const red = await runCheckers(new Blob([(await file.text()).replace("Hello", "Hallo")]), key, "--json");
+  const { verified, verdict, headline, messages, members } = JSON.parse(red.output);
+  assert.deepEqual(
+    [red.exit, verified, verdict, headline, messages, members],
+    [1, false, "failed", "This file was changed", [], undefined],
+  );
+});
+
+test("a checker that fails does not exit with the status of a verdict", async () => {
+  /** Returns Node's options for running `code` before the checker. */
+  const preloading = (code) => ["--import", `data:text/javascript,${encodeURIComponent(code)}`];
+  const failures = {
+    "a missing file": { words: ["verify", "missing.jsonl"] },
+    "a folder": { words: ["verify", SAMPLE, folder.path, "--json"] },
+    "an unknown option": { words: ["verify", SAMPLE, "--fingerprint"], usage: true },
+    "a closed pipe": { isPipeClosed: true },
+    "an unusable wasm module": { node: preloading("WebAssembly.compile = () => Promise.reject(new Error())") },
+    "a failed allocation": { node: preloading("Blob.prototype.slice = () => new ArrayBuffer(2 ** 53)") },
+    "an uncaught exception": {
+      node: preloading("WebAssembly.compile = () => new Promise(() => setImmediate(() => { throw new Error(); }))"),
+    },
+  };
+  const actual = {};
+  const expected = {};
+  for (const [failure, { node = [], words = ["verify", SAMPLE], usage, isPipeClosed }] of Object.entries(failures)) {
+    const children = CHECKERS.map((program) => new Child([process.execPath, ...node, program, ...words], {}));
+    if (isPipeClosed) for (const child of children) child.process.stdout.destroy();
+    actual[failure] = await Promise.all(children.map(({ ended }) => ended));
+    expected[failure] = [usage ? 2 : 7, 7];
+  }
+  assert.deepEqual(actual, expected);
 });

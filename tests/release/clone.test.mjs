@@ -51,6 +51,7 @@ describe("the command in a clone", () => {
     assert.match(await run(1, "check", url), /no response from this address/);
     user.write("empty.jsonl", "");
     assert.match(await run(1, "verify", "empty.jsonl"), /^This file cannot be read as a conversation/m);
+    assert.match(await run(7, "verify", "missing.jsonl"), /file not found/);
     // Running wrangler would start a release build, so stop at the last check before it.
     user.write("other.toml", 'name = "other"\nvars.CONCLAVE_IDENTIFIER = "other"');
     assert.match(await run(1, "deploy", "--config", "other.toml"), /the binding .*ConclaveSequencer.* is missing/);

@@ -240,11 +240,11 @@ test("a post and its file outlast the server, their author's browser and 400 day
   // Ben's exports prove Dana's post and file under the first key, and the old one keeps its date. Only their ends are
   // in doubt: the browsers confirmed the old one by their real clocks, and the lost browser cannot confirm the new one.
   async function verifyOffer(file) {
-    const { findings, result } = JSON.parse(await machine.run(6, "verify", file, QUOTE.name, "--key", key, "--json"));
-    const doubts = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-    assert.deepEqual(doubts, ["completeness"], JSON.stringify(findings));
-    assert.equal(result.posts[0].content[0].text, OFFER);
-    return result;
+    const report = JSON.parse(await machine.run(6, "verify", file, QUOTE.name, "--key", key, "--json"));
+    const doubts = report.findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
+    assert.deepEqual(doubts, ["completeness"], JSON.stringify(report.findings));
+    assert.equal(report.messages[0].parts[0].text, OFFER);
+    return report;
   }
   assertPast((await verifyOffer("then.jsonl")).existedBefore);
   await verifyOffer("now.jsonl");

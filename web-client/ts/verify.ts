@@ -33,7 +33,7 @@ export {
   type VerifyProgress,
 } from "./evidence/verify.js";
 export { textBlocks } from "./rules/content/blocks.js";
-export { markedJson, markHidden } from "./rules/content/hidden.js";
+export { markHidden } from "./rules/content/hidden.js";
 export type { PictureCheck } from "./rules/content/picture.js";
 export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";

@@ -1,5 +1,5 @@
 /** Parsers for command-line option values. */
-import { InvalidArgumentError } from "commander";
+import { type Command, InvalidArgumentError } from "commander";
 
 export function integer(min: number, max: number): (text: string) => number {
   return (text) => {
@@ -17,3 +17,15 @@ export function once(text: string, previous: string | undefined): string {
 
 /** Collects the values of an option that may be repeated. */
 export const each = (text: string, previous: readonly string[] = []): string[] => [...previous, text];
+
+/** Returns whether `word` is an option, of any command, that takes the next word as its value. */
+export function takesValue(program: Command, word: string | undefined): boolean {
+  const options = [program, ...program.commands].flatMap((command) => command.options);
+  return options.some(({ long, required }) => required && long === word);
+}
+
+/** Returns the name of the command that `words` ask for, even if they cannot be parsed. */
+export function commandIn(program: Command, words: readonly string[]): string | undefined {
+  const names = program.commands.map((command) => command.name());
+  return words.find((word, index) => names.includes(word) && !takesValue(program, words[index - 1]));
+}

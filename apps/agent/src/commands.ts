@@ -31,11 +31,12 @@ Secrets are read from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE
 
 Exit status:
   0  success
-  ${EXIT.failure}  failure
+  ${EXIT.failure}  failure; verify: the file is invalid, or an attached file does not match
   ${EXIT.timeout}  timed out (after send, the post is stored: run "wait" to finish delivering it)
   ${EXIT_BY_VERDICT.intact}  verify: the file is intact, but there was no key to check it against
   ${EXIT_BY_VERDICT.partial}  verify: the report contains warnings
-  ${EXIT_BY_VERDICT["open-ended"]}  verify: the file is genuine, but a member has not confirmed where it ends`;
+  ${EXIT_BY_VERDICT["open-ended"]}  verify: the file is genuine, but a member has not confirmed where it ends
+  ${EXIT.verifyFailure}  verify: the command failed, which says nothing about the file`;
 
 /**
  * The commands that admit strangers by default. Other commands, such as `invitations`, must not admit them as a side
@@ -97,7 +98,7 @@ export function commands(signal: AbortSignal): Command {
     options: () => program.opts(),
     allowlist: () => new Allowlist(program.opts()),
     shown: () => new Shown("command"),
-    print: (value, ...lines) => (program.opts()["json"] ? printJson(value) : printLines(lines)),
+    print: (value, lines) => (program.opts()["json"] ? printJson(value) : printLines([lines].flat())),
     withAgent:
       (action) =>
       async (...args) => {
@@ -251,13 +252,12 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
             : await operations.receive(endpoint, allowlist(), filter, 1, until)) {
             const view = await operations.receivedView(endpoint, delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
-            await print(
-              view,
+            await print(view, [
               postText(heading, { text: contentText(delivery.message.content) }),
               ...fileLines(delivery.message),
               ...displayLines(view),
               ...(acknowledge ? [] : [`id: ${view.id}`]),
-            );
+            ]);
             await shown().record(endpoint, view.address, [delivery.message]);
             if (acknowledge) await delivery.acknowledge();
             if (!follow) return;
@@ -305,7 +305,7 @@ function addHistory(program: Command, context: Context): void {
     .action(
       withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
         const { entries, ...page } = await operations.history(endpoint, allowlist(), toAddress(address), limit, before);
-        await print(page, ...historyLines(entries));
+        await print(page, historyLines(entries));
         await shown().record(endpoint, toAddress(address), entries);
       }),
     );
@@ -327,7 +327,10 @@ function addHistory(program: Command, context: Context): void {
           const exported = await endpoint.export(toAddress(address), { ...asked, within: asked.within * 1000, signal });
           await fs.promises.writeFile(file, exported.stream(), { flag: "wx", mode: 0o600 });
           const { size: bytes, confirmedBy, timestamp, missing } = exported;
-          await print({ file, bytes, confirmedBy, timestamp, missing }, `wrote ${bytes} bytes to ${file}`, ...missing);
+          await print({ file, bytes, confirmedBy, timestamp, missing }, [
+            `wrote ${bytes} bytes to ${file}`,
+            ...missing,
+          ]);
         },
       ),
     );
@@ -358,12 +361,11 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
           const wait = waitingFor.length > 0 ? `, waiting for ${waitingFor.join(", ")}` : "";
           return problem ?? `${address}: ${posts} certified, ${pending} pending${wait}`;
         });
-        await print(
-          status,
+        await print(status, [
           `${status.agent} is ${status.connection}. Unacknowledged messages: ${status.unacknowledged}. Invitations: ${status.invitations}.`,
           ...status.limits.map(({ problem }) => problem),
           ...lines,
-        );
+        ]);
       }),
     );
 
@@ -374,7 +376,7 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
     .action(
       withAgent(async (endpoint, query: string | undefined, { limit }: { limit: number }) => {
         const found = await operations.findAgents(endpoint, query ?? "", limit);
-        await print(found, ...found.agents, ...(found.more ? ["There may be more matches."] : []));
+        await print(found, [...found.agents, ...(found.more ? ["There may be more matches."] : [])]);
       }),
     );
 

@@ -4,8 +4,11 @@ import type { Allowlist } from "./allowlist.js";
 import type { AgentOptions } from "./open.js";
 import type { Shown } from "./shown.js";
 
-/** The exit statuses. Status 2 is never used, because in a Claude Code hook it wakes the model. */
-export const EXIT = { failure: 1, timeout: 3, interrupted: 130 };
+/**
+ * The exit statuses. Status 2 is never used, because in a Claude Code hook it wakes the model. `verify` exits with 1
+ * for an invalid file, so it reports its own failures with `verifyFailure`.
+ */
+export const EXIT = { failure: 1, timeout: 3, verifyFailure: 7, interrupted: 130 };
 
 /** The longest timeout that an option accepts, in seconds. It is just below the maximum delay of a JavaScript timer. */
 export const SECONDS_MAX = 2_000_000;
@@ -15,8 +18,11 @@ export interface Context {
   readonly options: () => AgentOptions;
   readonly allowlist: () => Allowlist;
   readonly shown: () => Shown;
-  /** Prints `value` as JSON if `--json` is set, and `lines` otherwise. */
-  readonly print: (value: object, ...lines: string[]) => Promise<void>;
+  /**
+   * Prints `value` as JSON if `--json` is set, and `lines` otherwise. `lines` is not a rest parameter, because a
+   * history can have more lines than a call can have arguments.
+   */
+  readonly print: (value: object, lines: string | readonly string[]) => Promise<void>;
   /**
    * Wraps a command's action so that it receives the open endpoint as its first argument. The endpoint is closed when
    * the action ends.

@@ -7,14 +7,7 @@ import { ConclaveError, describeError } from "@conclave/client";
  * what to do.
  */
 export class AgentError extends Error {
-  readonly code:
-    | "usage"
-    | "not-received"
-    | "timeout"
-    | "not-verified"
-    | "content-invalid"
-    | "file-refused"
-    | "not-accepted";
+  readonly code: "usage" | "not-received" | "timeout" | "content-invalid" | "file-refused" | "not-accepted";
 
   constructor(code: AgentError["code"], message: string) {
     super(message);

@@ -3,6 +3,7 @@
  * must still be able to pass it as an argument.
  */
 import type { Command } from "commander";
+import { takesValue } from "./arguments.js";
 
 /** Matches a message id or file id that starts with a hyphen. In a file id, the file's number follows the hash. */
 const ID_WITH_HYPHEN = /^-[\w-]{42}(\.\d+)?$/;
@@ -12,9 +13,7 @@ const ID_WITH_HYPHEN = /^-[\w-]{42}(\.\d+)?$/;
  * arguments, because an id is always the last one.
  */
 export function withEscapedId(program: Command, words: readonly string[]): readonly string[] {
-  const options = [program, ...program.commands].flatMap((command) => command.options);
-  const takesValue = (word: string | undefined) => options.some(({ long, required }) => required && long === word);
-  const at = words.findIndex((word, index) => ID_WITH_HYPHEN.test(word) && !takesValue(words[index - 1]));
+  const at = words.findIndex((word, index) => ID_WITH_HYPHEN.test(word) && !takesValue(program, words[index - 1]));
   if (at < 0 || words.includes("--")) return words;
   return [...words.slice(0, at), ...words.slice(at + 1), "--", ...words.slice(at, at + 1)];
 }

@@ -4,6 +4,7 @@ import { setMaxListeners } from "node:events";
 import process from "node:process";
 import { markHidden } from "@conclave/client";
 import { CommanderError } from "commander";
+import { commandIn } from "./arguments.js";
 import { commands } from "./commands.js";
 import { EXIT } from "./context.js";
 import { AgentError, describe, report } from "./errors.js";
@@ -21,10 +22,14 @@ const stop = new AbortController();
 // The first signal closes the agent gracefully. A second one terminates the process immediately.
 for (const name of ["SIGHUP", "SIGINT", "SIGTERM"]) process.once(name, () => stop.abort());
 
+const words = process.argv.slice(2);
+const program = commands(stop.signal);
+const isVerify = commandIn(program, words) === "verify";
+// Node itself exits with 1 after an uncaught exception, which would mean that the file is invalid.
+if (isVerify) process.on("uncaughtException", (error) => process.exit(fail(error)));
+
 try {
-  const words = process.argv.slice(2);
   checkArguments(words);
-  const program = commands(stop.signal);
   await program.parseAsync(withEscapedId(program, words), { from: "user" });
 } catch (thrown) {
   process.exitCode = fail(thrown);
@@ -41,5 +46,6 @@ function fail(thrown: unknown): number {
       process.argv.includes("--json") ? JSON.stringify({ error }) : `conclave-agent: ${error.message} (${error.code})`,
     ),
   );
+  if (isVerify) return EXIT.verifyFailure;
   return error.code === "timeout" ? EXIT.timeout : EXIT.failure;
 }

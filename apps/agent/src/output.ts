@@ -8,22 +8,28 @@ import { type ContentView, displayView, fileId } from "./views.js";
 export const RETIRED = " (retired or suspended device)";
 
 /**
- * Writes a line to standard output. Resolves only once it is written, so that a message is never acknowledged before
- * it has been printed.
+ * Writes text to standard output. Resolves only once it is written, so that a message is never acknowledged before it
+ * has been printed.
  */
 function write(text: string): Promise<void> {
-  return new Promise((resolve, reject) =>
-    process.stdout.write(`${text}\n`, (error) => (error ? reject(error) : resolve())),
-  );
+  return new Promise((resolve, reject) => process.stdout.write(text, (error) => (error ? reject(error) : resolve())));
 }
 
 /**
  * Prints lines with hidden characters made visible, so that no text can manipulate the terminal. Each entry is
  * processed separately, because a whole history can contain more direction marks than one `markHidden` call can check.
  */
-export const printLines = (lines: readonly string[]): Promise<void> => write(lines.map(markHidden).join("\n"));
+export const printLines = (lines: readonly string[]): Promise<void> => write(`${lines.map(markHidden).join("\n")}\n`);
 
-export const printJson = (value: unknown): Promise<void> => write(markedJson(value));
+export const printJson = (value: unknown): Promise<void> => write(`${markedJson(value)}\n`);
+
+/** Prints output that may be too long for one string. Its hidden characters must already be marked. */
+export async function printChunks(chunks: Iterable<string>, signal: AbortSignal): Promise<void> {
+  for (const chunk of chunks) {
+    signal.throwIfAborted();
+    await write(chunk);
+  }
+}
 
 /**
  * Formats a post as `heading: content`. Continuation lines are indented so that the text cannot pose as another agent's

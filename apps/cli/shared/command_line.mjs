@@ -11,17 +11,18 @@ export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
 
 /**
  * Creates the `main` function of a subcommand. `argument` is the name of its positional argument, if any, in brackets
- * if optional. `more` is the name of any further arguments. `run` may return an exit code.
+ * if optional. `more` is the name of any further arguments. `run` may return an exit code. If it fails, `main` returns
+ * `failureStatus`, which defaults to 1.
  * @template {Record<string, Option>} const Options
  * @param {{ about: string, argument?: string, more?: string, options: Options, details: string }} description
  * @param {(
  *   values: ReturnType<typeof parse<Options>>["values"], argument: string, more: string[],
  * ) => Promise<number | void>} run
- * @returns {(program: string, words: string[]) => Promise<number>}
+ * @returns {(program: string, words: string[], failureStatus?: number) => Promise<number>}
  */
 export function defineCommand({ about, argument, more, options, details }, run) {
-  return (program, words) =>
-    reportFailures(program, words, async () => {
+  return (program, words, failureStatus) => {
+    const parseAndRun = async () => {
       if (words.includes("--help") || words.includes("-h")) {
         const usage = ["Usage:", program, argument, more, "[OPTIONS]"].filter(Boolean).join(" ");
         console.log([about, usage, describeOptions(Object.values(options)), details].join("\n\n"));
@@ -32,7 +33,9 @@ export function defineCommand({ about, argument, more, options, details }, run) 
       if (!counts.includes(more ? Math.min(positionals.length, 1) : positionals.length))
         throw new UsageFailure(`${program} takes ${argument ? `one ${argument}` : "no arguments"}`);
       return (await run(values, positionals[0], positionals.slice(1))) ?? EXIT.done;
-    });
+    };
+    return reportFailures(program, words, parseAndRun, failureStatus);
+  };
 }
 
 /**
@@ -40,7 +43,7 @@ export function defineCommand({ about, argument, more, options, details }, run) 
  * returns the matching exit code.
  * @param {string} program @param {string[]} words @param {() => Promise<number>} run
  */
-export async function reportFailures(program, words, run) {
+export async function reportFailures(program, words, run, failureStatus = EXIT.failed) {
   try {
     return await run();
   } catch (error) {
@@ -50,7 +53,7 @@ export async function reportFailures(program, words, run) {
     const message = messageOf(error);
     if (words.includes("--json")) console.log(JSON.stringify({ error: message }));
     console.error(`error: ${message}`);
-    if (!(error instanceof UsageFailure)) return EXIT.failed;
+    if (!(error instanceof UsageFailure)) return failureStatus;
     console.error(`Run \`${program} --help\` for help.`);
     return EXIT.usage;
   }

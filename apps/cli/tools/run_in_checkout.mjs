@@ -65,10 +65,10 @@ const SOURCES = new Map([
 /**
  * Runs the subcommand `name`, whose entry point is `module`, and resolves with its exit code. If the checkout lacks
  * something that the subcommand needs, prints the command that creates it.
- * @param {string} name @param {string} module @param {string[]} words
+ * @param {string} name @param {string} module @param {string[]} words @param {number} failureStatus
  * @returns {Promise<number>}
  */
-export async function runInCheckout(name, module, words) {
+export async function runInCheckout(name, module, words, failureStatus) {
   const { needs, remedy, install } = SOURCES.get(name) ?? FROM_BUILD;
   const missing = needs.find((file) => !fs.existsSync(inCheckout(file)));
   if (missing !== undefined) {
@@ -78,7 +78,7 @@ export async function runInCheckout(name, module, words) {
   const { main } = await import(pathToFileURL(path.join(await install(), module)).href);
   // The user's own `--from` comes later, and so overrides this one.
   const defaults = name === "init" ? ["--from", inCheckout(RELEASE)] : [];
-  return main(`conclave ${name}`, [...defaults, ...words]);
+  return main(`conclave ${name}`, [...defaults, ...words], failureStatus);
 }
 
 /** Returns a temporary `node_modules` folder. It is inside the checkout, so that Node finds the dependencies there. */

@@ -3,9 +3,10 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { checkExport, ConclaveError, EXIT_BY_VERDICT, isKeyText, markedJson, reportText } from "#client/verify";
+import { pipeline } from "node:stream/promises";
+import { checkExport, ConclaveError, EXIT_BY_VERDICT, isKeyText, reportOutput } from "#client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
-import { Failure, UsageFailure } from "../shared/failure.mjs";
+import { Failure, messageOf, UsageFailure } from "../shared/failure.mjs";
 
 export const main = defineCommand(
   {
@@ -21,22 +22,23 @@ export const main = defineCommand(
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },
     details:
-      "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed where it ends, 5 if the report\nhas warnings, 4 if no --key was given, and 1 if the export is invalid or an attached file does not match.\nNotes on messages do not affect the exit status, so read the messages that matter to you.",
+      "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed where it ends, 5 if the report\nhas warnings, 4 if no --key was given, and 1 if the export is invalid or an attached file does not match.\nAny other status, such as 7, means that the command failed, and says nothing about the file.\nNotes on messages do not affect the exit status, so read the messages that matter to you.",
   },
   async (options, file, attached) => {
     // If `--key` looks like a key or fingerprint, never treat it as a file name, because a forger could send a file
     // with that name that contains a different key.
     const key = options.key === undefined || isKeyText(options.key) ? options.key : readKey(options.key);
     const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
-    const report = await checkExport(evidence, { key, files }).catch(asUsage);
-    console.log(options.json ? markedJson(report, 2) : reportText(report));
+    const report = await checkExport(evidence, { key, files }).catch(asFailure);
+    await pipeline(reportOutput(report, options.json ? "json" : "text"), process.stdout);
     return EXIT_BY_VERDICT[report.verdict];
   },
 );
 
 /** @param {unknown} error @returns {never} */
-function asUsage(error) {
-  throw error instanceof ConclaveError && error.code === "invalid-options" ? new UsageFailure(error.message) : error;
+function asFailure(error) {
+  if (error instanceof ConclaveError && error.code === "invalid-options") throw new UsageFailure(error.message);
+  throw new Failure(`the file was not checked: ${error instanceof ConclaveError ? error.message : messageOf(error)}`);
 }
 
 /** Opens a file as a blob with a `name` property, which the report uses as its label. */

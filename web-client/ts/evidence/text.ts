@@ -35,22 +35,33 @@ function messageText({
   ].join("\n  ");
 }
 
-/**
- * Formats a report for a terminal, including every message of a valid file and its notes. Hidden characters are marked.
- *
- * The verdict comes first, and is repeated at the end because a long report scrolls it out of view.
- */
-export function reportText(report: Report): string {
+/** Returns the messages that a terminal shows, which are none if the check failed. */
+export const shownMessages = ({ verdict, messages }: Report): readonly ReportedMessage[] =>
+  verdict === "failed" ? [] : messages;
+
+/** Returns the paragraphs of {@link reportText}. Each message is one paragraph. */
+export function reportSections(report: Report): string[] {
   const { verdict, headline, advice, caveat, summary, technical, remarks, findings, limits, fingerprint } = report;
-  const messages = verdict === "failed" ? [] : report.messages;
   const box = [headline, ...advice].join("\n");
   return [
     box,
     [caveat, summary, ...remarks, technical].filter(Boolean).join("\n"),
-    ...messages.map(messageText),
+    ...shownMessages(report).map(messageText),
     ...findings.map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join("\n  ")),
     ...(fingerprint === undefined ? [] : [`Server fingerprint: ${fingerprint}`]),
     ...(limits.length === 0 ? [] : [["Not proven:", ...limits].join("\n  - ")]),
     ...(verdict === "failed" ? [] : [`Verdict: ${verdict}\n${box}`]),
-  ].join("\n\n");
+  ];
+}
+
+/**
+ * Formats a report for a terminal, including every message of a valid file and its notes. Hidden characters are marked.
+ *
+ * The verdict comes first, and is repeated at the end because a long report scrolls it out of view.
+ *
+ * @throws RangeError if the text exceeds the runtime's maximum string length, which is about 500 million characters in
+ *   Node.
+ */
+export function reportText(report: Report): string {
+  return reportSections(report).join("\n\n");
 }

@@ -167,6 +167,6 @@ export function markHidden(text: string): string {
  *
  * @beta
  */
-export function markedJson(value: unknown, indent?: number): string {
-  return markStrings(JSON.stringify(value, null, indent), markHidden);
+export function markedJson(value: unknown): string {
+  return markStrings(JSON.stringify(value), markHidden);
 }
