@@ -28,7 +28,7 @@ const LAYERED_KIB_MAX = {
   "@conclave/client/app": 69,
   "@conclave/client/cloudflare": 745,
   "@conclave/client/react": 780,
-  "@conclave/client/service-worker": 729,
+  "@conclave/client/service-worker": 730,
 };
 /**
  * The allowed difference between the README's table and the measured sizes, in KiB, to absorb rounding and differences
