@@ -14,16 +14,23 @@ import type { AgentAddress } from "../types.js";
  *
  * @beta
  */
-export type PostMark = {
+export type PostMark = MarkReason & {
   /**
    * Whether the mark is a warning. If not, it is a *note*, which is routine in honest conversations. Do not display a
    * note as a warning.
    */
   readonly isWarning: boolean;
-} /**
- * Uncertified posts changed after they were shown to this post's author, or there were more of them than the post can
- * list as seen.
- */ & (
+};
+
+/**
+ * The kind of a mark, and the details that belong to that kind.
+ * @inline
+ */
+export type MarkReason =
+  /**
+   * Uncertified posts changed after they were shown to this post's author, or there were more of them than the post can
+   * list as seen.
+   */
   | { readonly kind: "other-posts" }
   /**
    * The author was shown a post that is missing from the conversation, such as an offer that was later replaced or
@@ -57,11 +64,7 @@ export type PostMark = {
   | { readonly kind: "no-context"; readonly meant: number | undefined }
   /** The post replies to a post that does not appear above it. */
   | { readonly kind: "stray-reply" }
-  | { readonly kind: "disguise"; readonly disguise: Disguise }
-);
-
-/** A mark without its `isWarning`, which `displayOf` derives from the kind. */
-export type MarkReason<Mark = PostMark> = Mark extends unknown ? Omit<Mark, "isWarning"> : never;
+  | { readonly kind: "disguise"; readonly disguise: Disguise };
 
 /**
  * A quotation of the post that a reply refers to, according to the reply's author. Two posts can start with the same
