@@ -62,7 +62,7 @@ impl<P: Platform> Backend<P> {
             .into_iter()
             .map(|(shard, logs)| self.read_logs_of(shard, logs, context));
         let mut logs: Vec<(usize, Log)> = try_join_all(reads).await?.into_iter().flatten().collect();
-        logs.sort_by_key(|(index, _)| *index);
+        conclave_crypto::sort::by_key(&mut logs, |(index, _)| *index);
         Ok(logs.into_iter().map(|(_, log)| log).collect())
     }
 

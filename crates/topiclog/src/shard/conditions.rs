@@ -65,7 +65,7 @@ pub(super) fn check(
         }
     }
     let mut claims: Vec<&Claim> = content.claims.iter().collect();
-    claims.sort_by_key(|claim| claim.index);
+    conclave_crypto::sort::by_key(&mut claims, |claim| claim.index);
     let mut owners: HashMap<&Bytes, Bytes> = HashMap::new();
     for claim in claims {
         let owner = match owners.get(&claim.key) {

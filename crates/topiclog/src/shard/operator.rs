@@ -93,7 +93,7 @@ fn largest_topics(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<
         cursor = [topic_id, row.unsigned(1)?, envelopes, bytes];
         topics.push((Reverse(bytes), envelopes, row.blob(4)?));
     }
-    topics.sort_unstable();
+    conclave_crypto::sort::by(&mut topics, Ord::cmp);
     let topics = topics.iter().take(limit).map(|(Reverse(bytes), envelopes, topic)| {
         json!({ "topic": hex::encode(topic), "envelopes": envelopes, "bytes": bytes })
     });
