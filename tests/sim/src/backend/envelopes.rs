@@ -13,6 +13,10 @@ use conclave_proto::xmtp::{
 
 use super::signer::{Signer, mls_vector};
 
+/// The MLS content types.
+const APPLICATION: u8 = 1;
+const COMMIT: u8 = 3;
+
 /// Where an envelope goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Destination {
@@ -86,13 +90,34 @@ impl Destination {
     }
 }
 
+/// Returns the epoch of a group message other than a commit, or 0 for any other envelope.
+pub(super) fn epoch_of(envelope: &ClientEnvelope) -> u64 {
+    let Some(Payload::GroupMessage(message)) = &envelope.payload else {
+        return 0;
+    };
+    match message.data.split_last_chunk() {
+        Some(([.., APPLICATION, 0, 0, 8], number)) => epoch_for(u64::from_be_bytes(*number)),
+        _ => 0,
+    }
+}
+
+/// Chooses the epoch of a message. As in a conversation, epochs rise and repeat, some messages arrive after a
+/// higher epoch, and some have none. Draws no random number, so that it does not change what a seed does.
+const fn epoch_for(number: u64) -> u64 {
+    match number % 4 {
+        0 => 0,
+        1 => number / 16,
+        _ => number / 16 + 1,
+    }
+}
+
 /// An unsigned message: an MLS PrivateMessage whose ciphertext is `number`.
 fn message(group: &[u8], is_commit: bool, number: u64) -> GroupMessage {
-    let content_type = if is_commit { 3 } else { 1 };
+    let content_type = if is_commit { COMMIT } else { APPLICATION };
     let data = [
         &[0, 1, 0, 2][..],
         &mls_vector(group),
-        &[0; 8],
+        &epoch_for(number).to_be_bytes(),
         &[content_type, 0, 0, 8],
         &number.to_be_bytes(),
     ];

@@ -1,6 +1,6 @@
 //! Records the clients' requests and responses in order. This is the checkers' only input.
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 use bytes::Bytes;
 use conclave_grpc_web::Code;
@@ -19,6 +19,8 @@ pub(super) type Key = (Bytes, Bytes);
 pub(super) struct History {
     next_moment: Moment,
     pub(super) publishes: Vec<Publish>,
+    /// The epochs of the published envelopes. An envelope that is not listed has the epoch 0.
+    pub(super) epochs: BTreeMap<Key, u64>,
     pub(super) attempts: Vec<Attempt>,
     pub(super) streams: Vec<Stream>,
     pub(super) subscriptions: Vec<Subscription>,

@@ -10,7 +10,7 @@ use futures_util::future::join;
 use super::{
     client::{Client, Prepared, hash_of},
     contest,
-    envelopes::Destination,
+    envelopes::{Destination, epoch_of},
     history::Publish,
 };
 use crate::random::Random;
@@ -101,12 +101,14 @@ impl Plan {
         envelopes: Vec<(Destination, ClientEnvelope)>,
         expected_router_instance: Option<String>,
     ) -> Prepared {
-        let keys = envelopes
+        let keys: Vec<_> = envelopes
             .iter()
             .map(|(destination, envelope)| (destination.topic(), hash_of(envelope)))
             .collect();
         let number = {
             let mut history = client.history.borrow_mut();
+            let epochs = envelopes.iter().map(|(_, envelope)| epoch_of(envelope));
+            history.epochs.extend(keys.iter().cloned().zip(epochs));
             history.publishes.push(Publish {
                 keys,
                 is_misdirected: expected_router_instance.is_some(),

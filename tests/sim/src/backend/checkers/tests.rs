@@ -299,6 +299,26 @@ fn deletion_of_the_newest_of_what_does_not_expire_and_none_at_all_is_found() {
     assert_eq!(unordered(late), ["retention"]);
 }
 
+#[test]
+fn deletion_of_the_highest_epoch_and_keeping_of_a_lower_one_is_found() {
+    // Gives the first topic's two expired envelopes these epochs, and keeps the older one if `is_kept`.
+    let with_epochs = |epochs: [u64; 2], is_kept: bool| {
+        unordered(|history| {
+            swept(|_| {})(history);
+            let whole = history.logs[0].1.clone();
+            let keys = whole.iter().map(crate::backend::history::key_of);
+            history.epochs.extend(keys.zip(epochs));
+            if is_kept {
+                history.swept.as_mut().expect("it is there").logs[0].1 = whole;
+            }
+        })
+    };
+    assert_eq!(with_epochs([2, 1], true), [""; 0]);
+    assert_eq!(with_epochs([1, 2], false), [""; 0]);
+    assert_eq!(with_epochs([2, 2], false), ["retention"]);
+    assert_eq!(with_epochs([1, 2], true), ["retention"]);
+}
+
 /// Like `complaints`, but ignores `real_time_order`, which always fails for a history without requests.
 fn unordered(change: impl Fn(&mut History)) -> Vec<&'static str> {
     let mut found = complaints(change);
