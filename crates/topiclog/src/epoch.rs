@@ -62,6 +62,16 @@ impl Epoch {
         row.unsigned(column).map(Self)
     }
 
+    /// Reads an epoch from the result of [`Epoch::to_be_bytes`].
+    pub(crate) const fn from_be_bytes(bytes: [u8; 8]) -> Self {
+        Self(u64::from_be_bytes(bytes))
+    }
+
+    /// Returns the epoch as a big-endian integer.
+    pub(crate) const fn to_be_bytes(self) -> [u8; 8] {
+        self.0.to_be_bytes()
+    }
+
     /// Converts the epoch to an SQL parameter.
     pub(crate) fn to_value(self) -> Result<Value, SqlError> {
         Value::integer(self.0)

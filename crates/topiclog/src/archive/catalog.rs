@@ -43,6 +43,13 @@ pub(crate) const PROGRESS_TABLE: &str = "CREATE TABLE archive (
 
 pub(crate) const FIRST_PROGRESS: &str = "INSERT INTO archive VALUES (1, 0, NULL, 0, '', 0, '')";
 
+/// The migration that adds the columns for [`Progress::search_cursor`]. `search_volume` is NULL for the
+/// bucket, and `search_after` is NULL unless a search is in progress.
+pub(crate) const ADD_SEARCH_CURSOR: &[&str] = &[
+    "ALTER TABLE archive ADD COLUMN search_volume INTEGER",
+    "ALTER TABLE archive ADD COLUMN search_after TEXT",
+];
+
 /// The columns that [`Segment::of`] reads.
 pub(crate) const COLUMNS: &str = "id, volume, name, bytes, is_used";
 
@@ -62,29 +69,36 @@ pub(crate) struct Progress {
     pub(crate) restore_label: String,
     /// Whether a restore or a reshard has replaced the database since the last search for orphaned segments.
     pub(crate) is_restored: bool,
+    /// The location and the last segment name that an unfinished search for orphaned segments has reached.
+    pub(crate) search_cursor: Option<(Location, String)>,
     /// The reason archiving is currently failing, or an empty string if it is not.
     pub(crate) failure: String,
 }
 
 impl Progress {
     pub(crate) fn load(sql: &impl Sql) -> Result<Self, SqlError> {
-        let statement =
-            "SELECT moved_through, oldest_ms, bytes, restore_label, is_restored, failure FROM archive";
+        let statement = "SELECT moved_through, oldest_ms, bytes, restore_label, is_restored, failure, \
+             search_after IS NOT NULL, search_volume, search_after FROM archive";
         let row = only_row(sql.query(statement, &[])?);
+        let search_cursor = match row.unsigned(6)? {
+            0 => None,
+            _ => Some((to_location(&row, 7)?, row.text(8)?.to_owned())),
+        };
         Ok(Self {
             moved_through: row.unsigned(0)?,
             oldest_ms: row.optional_unsigned(1)?,
             bytes: row.unsigned(2)?,
             restore_label: row.text(3)?.to_owned(),
             is_restored: row.unsigned(4)? != 0,
+            search_cursor,
             failure: row.text(5)?.to_owned(),
         })
     }
 
     /// Returns whether a search for orphaned segments is needed because the database has been replaced since
-    /// the last one. `label` is the current value of `CONCLAVE_RESTORED`.
+    /// the last one finished. `label` is the current value of `CONCLAVE_RESTORED`.
     pub(crate) fn needs_search(&self, label: &str) -> bool {
-        self.is_restored || self.restore_label != label
+        self.is_restored || self.restore_label != label || self.search_cursor.is_some()
     }
 }
 
@@ -101,10 +115,9 @@ pub(crate) struct Segment {
 impl Segment {
     /// Parses a row whose first columns are [`COLUMNS`].
     pub(crate) fn of(row: &Row) -> Result<Self, SqlError> {
-        let volume = row.optional_unsigned(1)?;
         Ok(Self {
             id: row.unsigned(0)?,
-            location: volume.map_or(Location::Bucket, |number| Location::Volume(number as u32)),
+            location: to_location(row, 1)?,
             name: row.text(2)?.to_owned(),
             bytes: row.unsigned(3)?,
             is_used: row.unsigned(4)? != 0,
@@ -214,8 +227,38 @@ pub(crate) fn relocate(sql: &impl Sql, id: u64, location: Location, name: &str) 
 pub(crate) fn finish_restore(sql: &impl Sql) -> Result<(), SqlError> {
     sql.execute("DELETE FROM segment WHERE is_used = 0", &[])?;
     sql.execute(
-        "UPDATE archive SET is_restored = 1, bytes = (SELECT coalesce(sum(bytes), 0) FROM segment)",
+        "UPDATE archive SET bytes = (SELECT coalesce(sum(bytes), 0) FROM segment)",
         &[],
+    )?;
+    request_search(sql)
+}
+
+/// Requests a search for orphaned segments because the database has been replaced. Discards the cursor of any
+/// search that the copied database had started.
+pub(crate) fn request_search(sql: &impl Sql) -> Result<(), SqlError> {
+    sql.execute("UPDATE archive SET is_restored = 1, search_after = NULL", &[])
+}
+
+/// Records that the search for orphaned segments has reached the name `after` in `location`. `label` is the
+/// current value of `CONCLAVE_RESTORED`.
+pub(super) fn advance_search(
+    sql: &impl Sql,
+    label: &str,
+    location: Location,
+    after: &str,
+) -> Result<(), SqlError> {
+    sql.execute(
+        "UPDATE archive SET restore_label = ?, search_volume = ?, search_after = ?",
+        &[label.into(), to_value(location), after.into()],
+    )
+}
+
+/// Records that the search for orphaned segments is complete. `label` is the current value of
+/// `CONCLAVE_RESTORED`.
+pub(super) fn finish_search(sql: &impl Sql, label: &str) -> Result<(), SqlError> {
+    sql.execute(
+        "UPDATE archive SET is_restored = 0, restore_label = ?, search_after = NULL",
+        &[label.into()],
     )
 }
 
@@ -228,6 +271,11 @@ pub(crate) fn integers<const N: usize>(numbers: [u64; N]) -> Result<Vec<Value>, 
 /// any column fails.
 pub(crate) fn only_row(mut rows: Vec<Row>) -> Row {
     rows.pop().unwrap_or_else(|| Row::new(Vec::new()))
+}
+
+fn to_location(row: &Row, column: usize) -> Result<Location, SqlError> {
+    let volume = row.optional_unsigned(column)?;
+    Ok(volume.map_or(Location::Bucket, |number| Location::Volume(number as u32)))
 }
 
 fn to_value(location: Location) -> Value {

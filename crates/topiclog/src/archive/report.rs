@@ -8,7 +8,7 @@ use super::{
     catalog::{self, Progress},
     move_at_ms,
 };
-use crate::{Configuration, budgets::halvings};
+use crate::{Configuration, budgets::halvings, shard::retention};
 
 /// How overdue a body must be before archiving is reported as behind schedule, in seconds.
 const BEHIND_SECONDS: u64 = 60 * 60;
@@ -74,6 +74,13 @@ pub(crate) fn describe(
         advice.push(format!(
             "is {} h behind on archiving envelope bodies",
             lag_seconds / 3_600
+        ));
+    }
+    if let Some(overdue_ms) = retention::overdue_ms(sql, now_ms)? {
+        advice.push(format!(
+            "is {} h behind on deleting expired envelopes; if this persists, check whether it keeps \
+             restarting",
+            overdue_ms / 3_600_000
         ));
     }
     if catalog::needs_borrowed(sql)? {

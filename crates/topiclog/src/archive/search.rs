@@ -2,8 +2,6 @@
 //! them. They occur only after that object's database has been replaced by an earlier copy or emptied by a
 //! restore.
 
-use std::cell::RefCell;
-
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql, SqlError};
 
@@ -14,36 +12,32 @@ use super::{
 };
 use crate::{Configuration, platform::ObjectPlatform, status::from_sql_error};
 
-/// The cursor of a search for orphaned segments: the current location and the last name seen there. It is
-/// kept only in memory, because losing it merely repeats some work.
-#[derive(Debug, Default)]
-pub(crate) struct Search(RefCell<(Location, String)>);
-
-impl Search {
-    /// Lists the next batch of stored segments and schedules the deletion of those missing from the catalog.
-    /// After the last batch, records that the search is complete.
-    pub(crate) async fn step<P: ObjectPlatform>(
-        &self,
-        platform: &P,
-        store: &Store<P>,
-        configuration: &Configuration,
-    ) -> Result<(), Status> {
-        let sql = platform.sql();
-        let (location, after) = self.0.borrow().clone();
-        let Some(mut names) = store.list(location, &after).await? else {
-            let statement = "UPDATE archive SET is_restored = 0, restore_label = ?";
-            let label = configuration.restored.as_str();
-            return sql.execute(statement, &[label.into()]).map_err(from_sql_error);
-        };
-        let now_ms = platform.now_ns() / 1_000_000;
-        add_unlisted(sql, &configuration.archive, location, &names, now_ms).map_err(from_sql_error)?;
-        self.0.replace(match (names.pop(), location) {
-            (Some(last), _) => (location, last),
-            (None, Location::Bucket) => (Location::Volume(0), String::new()),
-            (None, Location::Volume(number)) => (Location::Volume(number + 1), String::new()),
-        });
-        Ok(())
-    }
+/// Lists the next batch of stored segments and schedules the deletion of those missing from the catalog.
+/// After the last batch, records that the search is complete.
+///
+/// Each step stores the cursor, because a search can take longer than the object stays in memory.
+pub(crate) async fn step<P: ObjectPlatform>(
+    platform: &P,
+    store: &Store<P>,
+    configuration: &Configuration,
+) -> Result<(), Status> {
+    let sql = platform.sql();
+    let label = configuration.restored.as_str();
+    let progress = Progress::load(sql).map_err(from_sql_error)?;
+    // A cursor with another label dates from before the latest rollback, so the search must start again.
+    let cursor = progress.search_cursor.filter(|_| progress.restore_label == label);
+    let (location, after) = cursor.unwrap_or_default();
+    let Some(mut names) = store.list(location, &after).await? else {
+        return catalog::finish_search(sql, label).map_err(from_sql_error);
+    };
+    let now_ms = platform.now_ns() / 1_000_000;
+    add_unlisted(sql, &configuration.archive, location, &names, now_ms).map_err(from_sql_error)?;
+    let (location, after) = match (names.pop(), location) {
+        (Some(last), _) => (location, last),
+        (None, Location::Bucket) => (Location::Volume(0), String::new()),
+        (None, Location::Volume(number)) => (Location::Volume(number + 1), String::new()),
+    };
+    catalog::advance_search(sql, label, location, &after).map_err(from_sql_error)
 }
 
 fn add_unlisted(

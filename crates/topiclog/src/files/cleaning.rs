@@ -11,7 +11,7 @@ use crate::{
     Configuration,
     archive::{
         catalog::{self, Progress},
-        search::Search,
+        search,
         store::Store,
     },
     platform::ObjectPlatform,
@@ -80,12 +80,20 @@ impl<P: ObjectPlatform> Storage<'_, P> {
         }
         Ok(())
     }
+
+    async fn step(&self) -> Result<(), Status> {
+        self.remove_expired().map_err(from_sql_error)?;
+        self.delete_pieces().await?;
+        if self.needs_search().map_err(from_sql_error)? {
+            search::step(self.platform, self.store, self.configuration).await?;
+        }
+        Ok(())
+    }
 }
 
 /// The in-memory state of file garbage collection. Losing it only causes some work to be repeated.
 #[derive(Debug, Default)]
 pub(super) struct Cleaning {
-    search: Search,
     /// The earliest time at which the next step may start. `u64::MAX` while a step is running.
     not_before_ms: Cell<u64>,
 }
@@ -113,7 +121,7 @@ impl Cleaning {
             self.not_before_ms.set(u64::MAX);
             // Set the retry alarm first, in case the object crashes during the step.
             self.arm(storage);
-            let failure = self.step(storage).await.err().map(|status| status.message);
+            let failure = storage.step().await.err().map(|status| status.message);
             self.not_before_ms
                 .set(failure.as_ref().map_or(0, |_| storage.now_ms() + RETRY_MS));
             // The failure message is only for the operator's information, so a failure to store it can be
@@ -124,16 +132,5 @@ impl Cleaning {
             );
         }
         self.arm(storage);
-    }
-
-    async fn step<P: ObjectPlatform>(&self, storage: &Storage<'_, P>) -> Result<(), Status> {
-        storage.remove_expired().map_err(from_sql_error)?;
-        storage.delete_pieces().await?;
-        if storage.needs_search().map_err(from_sql_error)? {
-            self.search
-                .step(storage.platform, storage.store, storage.configuration)
-                .await?;
-        }
-        Ok(())
     }
 }

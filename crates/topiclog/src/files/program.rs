@@ -48,7 +48,7 @@ pub(crate) const SCHEMA: Schema = Schema {
         index::PIECE_START,
         index::PIECE_INDEX,
     ],
-    migrations: &[],
+    migrations: &[catalog::ADD_SEARCH_CURSOR],
 };
 
 /// The maximum total size of the pieces being written or read concurrently, in bytes. Each piece occupies

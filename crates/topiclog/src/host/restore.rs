@@ -193,6 +193,8 @@ impl<P: ObjectPlatform> Host<P> {
     fn start(&self, id: &str) -> Result<(), Status> {
         let job = self.restore_of(id)?;
         if matches!(job.phase, Phase::Restored | Phase::Starting(_)) {
+            // Open the program briefly to migrate its tables, in case of an upgrade since they were checked.
+            self.open_program()?.gate.stop();
             self.advance(
                 Job {
                     phase: Phase::Over,

@@ -11,6 +11,9 @@
 //! expire daily, and never if none can expire. An expired but spared envelope does not schedule a pass. Once
 //! an envelope with a higher epoch supersedes it, the next pass deletes it, and the newer envelope's own
 //! expiry guarantees that there is such a pass.
+//!
+//! A pass can take longer than the shard stays in memory, and the envelopes that it keeps are still there
+//! when the shard restarts. It therefore stores *checkpoints*, and resumes from the latest one.
 
 use std::{
     cell::{Cell, RefCell},
@@ -31,6 +34,14 @@ use crate::{Epoch, archive::catalog::only_row, platform::ObjectPlatform};
 pub(super) const TABLE: &str =
     "CREATE TABLE retention (id INTEGER PRIMARY KEY CHECK (id = 1), due_ms INTEGER NOT NULL)";
 
+/// The migration that adds the columns for the checkpoint of a [`Pass`]. Their defaults describe a pass that
+/// has not started. `earliest_ns` is 0 if the pass has seen no future expiry.
+pub(super) const ADD_CHECKPOINT: &[&str] = &[
+    "ALTER TABLE retention ADD COLUMN after_seq INTEGER NOT NULL DEFAULT 0",
+    "ALTER TABLE retention ADD COLUMN earliest_ns BLOB NOT NULL DEFAULT x'0000000000000000'",
+    "ALTER TABLE retention ADD COLUMN scans BLOB NOT NULL DEFAULT x''",
+];
+
 /// The maximum number of expired envelopes that one step of a retention pass examines.
 pub const SWEEP_ROWS: u32 = 500;
 /// The maximum number of rows that one step of a retention pass searches for expired envelopes. A shard with
@@ -38,6 +49,9 @@ pub const SWEEP_ROWS: u32 = 500;
 pub const SKIP_ROWS: u32 = 10_000;
 /// The pause between the steps of a retention pass, in milliseconds.
 pub const SWEEP_PAUSE_MS: u64 = 1_000;
+/// The number of steps between two checkpoints of a retention pass, about a minute's worth. Each checkpoint
+/// is a billed write.
+const CHECKPOINT_STEPS: u64 = 60;
 /// How long an envelope is kept after its expiry, in milliseconds. Lets a pass collect a day's envelopes, and
 /// prevents early deletion if the clock is wrong by less than this.
 pub const EXPIRY_SLACK_MS: u64 = 24 * 60 * 60 * 1_000;
@@ -89,21 +103,57 @@ const DELETE: &str =
 pub(super) struct Retention {
     /// The stored start time of the next pass, in milliseconds since the Unix epoch.
     due_ms: Cell<Option<u64>>,
-    pass: Cell<Pass>,
-    /// The running retention pass's search for the highest `Epoch` on each topic. Envelopes with that epoch
-    /// are kept even if they have expired.
-    sparing: RefCell<Sparing>,
+    pass: RefCell<Pass>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+/// The progress of a retention pass.
+#[derive(Debug, Default)]
 struct Pass {
     /// The sequence id of the last row scanned.
     after: u64,
     /// The earliest expiry among rows that are not yet due for deletion, in nanoseconds since the Unix epoch.
     earliest_ns: Option<u64>,
+    /// The search for the highest `Epoch` on each topic. Envelopes with that epoch are kept even if they have
+    /// expired.
+    sparing: Sparing,
+    /// The number of steps that have run since the pass or the shard started, whichever was later.
+    steps: u64,
 }
 
 impl Pass {
+    /// Resumes a pass from the checkpoint in the first three columns of `row`.
+    fn from_checkpoint(row: &Row) -> Result<Self, SqlError> {
+        Ok(Self {
+            after: row.unsigned(0)?,
+            earliest_ns: Some(rows::nanos(row, 1)?).filter(|expiry_ns| *expiry_ns != 0),
+            sparing: Sparing::decode(&row.blob(2)?),
+            steps: 0,
+        })
+    }
+
+    fn store_checkpoint(&self, sql: &impl Sql) -> Result<(), SqlError> {
+        let values = [
+            Value::integer(self.after)?,
+            Value::from(&self.earliest_ns.unwrap_or(0).to_be_bytes()[..]),
+            self.sparing.encode().into(),
+        ];
+        sql.execute(
+            "UPDATE retention SET after_seq = ?, earliest_ns = ?, scans = ?",
+            &values,
+        )
+    }
+
+    /// Moves the pass past the sequence id `after`. Stores a checkpoint after the first step, so that the
+    /// pass advances however often the shard restarts, and then every [`CHECKPOINT_STEPS`] steps.
+    fn advance(&mut self, sql: &impl Sql, after: u64) -> Result<(), SqlError> {
+        self.after = after;
+        if self.steps.is_multiple_of(CHECKPOINT_STEPS) {
+            self.store_checkpoint(sql)?;
+        }
+        self.steps += 1;
+        Ok(())
+    }
+
     fn keep_until(&mut self, expiry_ns: u64) {
         self.earliest_ns = Some(self.earliest_ns.map_or(expiry_ns, |known| known.min(expiry_ns)));
     }
@@ -149,6 +199,8 @@ struct Window {
 /// One step of a retention pass, which processes a bounded range of the envelope table.
 struct Step<'a, S> {
     sql: &'a S,
+    /// The current time, in nanoseconds since the Unix epoch.
+    now_ns: u64,
     /// The deletion cutoff: the current time minus [`EXPIRY_SLACK_MS`], in nanoseconds since the Unix epoch.
     cutoff_ns: u64,
     /// How long after its last publish a group counts as idle, in nanoseconds, or `None` if the operator has
@@ -199,9 +251,11 @@ impl<S: Sql> Step<'_, S> {
     /// what to keep, reaches its row limit for this step, stops early and returns the sequence id of the
     /// first candidate left for the next step.
     fn delete_due(&self, candidates: &[Candidate], sparing: &mut Sparing) -> Result<Option<u64>, SqlError> {
-        sparing.refill_budget();
+        sparing.start_step(self.now_ns);
         for candidate in candidates {
-            let stays_until_idle = match sparing.judge(self.sql, candidate.topic_id, candidate.epoch)? {
+            let verdict =
+                sparing.judge(self.sql, candidate.topic_id, candidate.epoch, candidate.server_ns)?;
+            let stays_until_idle = match verdict {
                 Verdict::Spared => true,
                 Verdict::NotSpared => candidate.is_commit_or_proposal,
                 Verdict::Undecided => return Ok(Some(candidate.sequence_id)),
@@ -241,11 +295,13 @@ impl<S: Sql> Step<'_, S> {
 
 impl Retention {
     pub(super) fn load(sql: &impl Sql) -> Result<Self, SqlError> {
-        let rows = sql.query("SELECT due_ms FROM retention", &[])?;
+        let rows = sql.query("SELECT after_seq, earliest_ns, scans, due_ms FROM retention", &[])?;
+        let Some(row) = rows.first() else {
+            return Ok(Self::default());
+        };
         Ok(Self {
-            due_ms: Cell::new(rows.first().map(|row| row.unsigned(0)).transpose()?),
-            pass: Cell::default(),
-            sparing: RefCell::default(),
+            due_ms: Cell::new(Some(row.unsigned(3)?)),
+            pass: RefCell::new(Pass::from_checkpoint(row)?),
         })
     }
 
@@ -253,15 +309,26 @@ impl Retention {
         self.due_ms.get()
     }
 
-    fn set_due(&self, sql: &impl Sql, due_ms: Option<u64>) -> Result<(), SqlError> {
-        match due_ms {
+    /// Changes when the pass is due, and keeps its checkpoint.
+    fn set_due(&self, sql: &impl Sql, due_ms: u64) -> Result<(), SqlError> {
+        sql.execute(
+            "INSERT INTO retention (id, due_ms) VALUES (1, ?1) ON CONFLICT (id) DO UPDATE SET due_ms = ?1",
+            &[Value::integer(due_ms)?],
+        )?;
+        self.due_ms.set(Some(due_ms));
+        Ok(())
+    }
+
+    /// Deletes the checkpoint of a finished pass, and schedules the next pass if one is needed.
+    fn finish_pass(&self, sql: &impl Sql, next_due_ms: Option<u64>) -> Result<(), SqlError> {
+        match next_due_ms {
             Some(due) => sql.execute(
-                "INSERT INTO retention (id, due_ms) VALUES (1, ?1) ON CONFLICT (id) DO UPDATE SET due_ms = ?1",
+                "INSERT OR REPLACE INTO retention (id, due_ms) VALUES (1, ?)",
                 &[Value::integer(due)?],
             )?,
             None => sql.execute("DELETE FROM retention", &[])?,
         }
-        self.due_ms.set(due_ms);
+        self.due_ms.set(next_due_ms);
         Ok(())
     }
 
@@ -278,7 +345,7 @@ impl Retention {
         if self.due_ms.get().is_some_and(|known| known <= due) {
             return Ok(false);
         }
-        self.set_due(sql, Some(due)).map(|()| true)
+        self.set_due(sql, due).map(|()| true)
     }
 
     /// Runs one step of a retention pass, which deletes expired envelopes. Returns when the next step is due,
@@ -287,24 +354,21 @@ impl Retention {
     fn sweep(&self, sql: &impl Sql, now_ns: u64, idle_ns: Option<u64>) -> Result<Option<u64>, SqlError> {
         let step = Step {
             sql,
+            now_ns,
             // At least 1, because an expiry of 0 means "never" and must not count as a future expiry.
             cutoff_ns: now_ns.saturating_sub(EXPIRY_SLACK_MS * NS_PER_MS).max(1),
             idle_ns,
         };
-        let mut pass = self.pass.get();
+        let mut pass = self.pass.borrow_mut();
         let window = step.window(pass.after)?;
         if let Some(expiry_ns) = window.earliest_ns {
             pass.keep_until(expiry_ns);
         }
-        let undecided =
-            sql.transaction(|| step.delete_due(&window.candidates, &mut self.sparing.borrow_mut()))?;
+        let undecided = sql.transaction(|| step.delete_due(&window.candidates, &mut pass.sparing))?;
         if undecided.is_some() || !window.is_final {
-            pass.after = undecided.map_or(window.last, |sequence_id| sequence_id - 1);
-            self.pass.set(pass);
+            pass.advance(sql, undecided.map_or(window.last, |sequence_id| sequence_id - 1))?;
             return Ok(Some(now_ns / NS_PER_MS + SWEEP_PAUSE_MS));
         }
-        self.pass.set(Pass::default());
-        self.sparing.replace(Sparing::default());
         let not_before_ms = now_ns / NS_PER_MS + PASS_INTERVAL_MS;
         let due = pass
             .earliest_ns
@@ -314,9 +378,20 @@ impl Retention {
         } else {
             due
         };
-        self.set_due(sql, due)?;
+        self.finish_pass(sql, due)?;
+        *pass = Pass::default();
         Ok(due)
     }
+}
+
+/// Returns how long ago the unfinished retention pass became due, in milliseconds, if that is at least
+/// [`PASS_INTERVAL_MS`].
+pub(crate) fn overdue_ms(sql: &impl Sql, now_ms: u64) -> Result<Option<u64>, SqlError> {
+    let row = only_row(sql.query("SELECT min(due_ms) FROM retention", &[])?);
+    let late_ms = row
+        .optional_unsigned(0)?
+        .map(|due_ms| now_ms.saturating_sub(due_ms));
+    Ok(late_ms.filter(|late_ms| *late_ms >= PASS_INTERVAL_MS))
 }
 
 /// Returns the first millisecond at which an envelope with this expiry may be deleted.
@@ -369,7 +444,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let tomorrow_ms = self.platform.now_ns() / NS_PER_MS + PASS_INTERVAL_MS;
         if self.idle_group_ns().is_some() && self.retention.due_ms().is_none_or(|due| due > tomorrow_ms) {
             // On failure, the next restart or alarm retries.
-            let _ = self.retention.set_due(self.platform.sql(), Some(tomorrow_ms));
+            let _ = self.retention.set_due(self.platform.sql(), tomorrow_ms);
         }
         if let Some(due) = self.retention.due_ms() {
             self.arm_at(due);

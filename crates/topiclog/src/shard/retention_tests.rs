@@ -1,5 +1,5 @@
-//! Tests that the work of a retention pass stays bounded, however a sender arranges the epochs that determine
-//! which envelopes are spared.
+//! Tests that the work of a retention pass stays bounded and survives restarts, however a sender arranges the
+//! epochs that determine which envelopes are spared.
 
 use conclave_sql::native::Database;
 
@@ -19,18 +19,40 @@ const UNEXPIRED: &str = "x'1000000000000000'";
 fn shard_with(count: u64, topic_id: &str, epoch: &str, expiry: &str) -> Database {
     let database = Database::in_memory().expect("a database");
     storage::migrate(&database, &schema::SCHEMA).expect("the schema");
+    fill(&database, count, topic_id, epoch, expiry);
+    database
+}
+
+/// Inserts the envelopes for [`shard_with`], and makes a pass due.
+fn fill(database: &Database, count: u64, topic_id: &str, epoch: &str, expiry: &str) {
     let fill = format!(
         "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count}) \
          INSERT INTO envelope (seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, epoch, body) \
          SELECT i, {topic_id}, unhex(printf('%016x', i)), zeroblob(8), {expiry}, 0, {epoch}, x'07' FROM n"
     );
     database.execute(&fill, &[]).expect("filled");
-    database
+    let make_due = "INSERT INTO retention (id, due_ms) VALUES (1, 1)";
+    database.execute(make_due, &[]).expect("a due pass");
+}
+
+fn select_number(database: &Database, statement: &str) -> u64 {
+    let rows = database.query(statement, &[]);
+    only_row(rows.expect("a row")).unsigned(0).expect("a number")
 }
 
 fn count(database: &Database) -> u64 {
-    let rows = database.query("SELECT count(*) FROM envelope", &[]);
-    only_row(rows.expect("a count")).unsigned(0).expect("a number")
+    select_number(database, "SELECT count(*) FROM envelope")
+}
+
+/// Starts the shard at `now_ns`, and runs up to `steps` steps. Returns whether they finished the pass.
+fn start_and_run(database: &Database, now_ns: u64, steps: u64) -> bool {
+    let retention = Retention::load(database).expect("the stored state");
+    let next_step_ms = now_ns / NS_PER_MS + SWEEP_PAUSE_MS;
+    (0..steps).any(|_| retention.sweep(database, now_ns, None).expect("a step") != Some(next_step_ms))
+}
+
+fn stored_due_ms(database: &Database) -> Option<u64> {
+    Retention::load(database).expect("the stored state").due_ms()
 }
 
 /// Runs a complete retention pass, and returns the number of SQLite instructions that each step executed.
@@ -91,4 +113,90 @@ fn scattered_spared_envelopes_do_not_stop_a_pass_from_skipping_unexpired_rows() 
     let database = shard_with(total, topic_id, "i % 100 = 0", &expiry);
     assert_eq!(run_pass(&database).len(), 2);
     assert_eq!(count(&database), total);
+}
+
+// OPS-002
+#[test]
+fn a_pass_gets_past_spared_envelopes_although_the_shard_keeps_restarting() {
+    let spared = 12_000;
+    // The spared envelopes are on one topic each, all on one, or interleaved on several that are too long for
+    // one step to scan together. The ten envelopes that follow them belong to another sender.
+    for (topic_id, steps_per_start) in [("i", 14), ("1", 14), ("1", 1), ("1 + i % 3", 1)] {
+        let database = shard_with(
+            spared + 10,
+            &format!("iif(i <= {spared}, {topic_id}, 0)"),
+            &format!("i <= {spared}"),
+            EXPIRED,
+        );
+        let starts_max = spared / u64::from(SWEEP_ROWS) + 4;
+        let is_finished = (0..starts_max).any(|_| start_and_run(&database, NOW_NS, steps_per_start));
+        assert!(is_finished, "the pass does not end with the topic id {topic_id}");
+        assert_eq!(count(&database), spared + 1, "{topic_id}");
+    }
+}
+
+// OPS-002
+#[test]
+fn a_resumed_pass_schedules_the_next_for_an_expiry_that_it_saw_before_the_restart() {
+    let expiry = format!("iif(i = 1, {UNEXPIRED}, {EXPIRED})");
+    let database = shard_with(u64::from(SWEEP_ROWS) + 10, "i", "1", &expiry);
+    assert!(!start_and_run(&database, NOW_NS, 1));
+    assert!(start_and_run(&database, NOW_NS, 1));
+    assert_eq!(stored_due_ms(&database), Some(due_after(1 << 60)));
+
+    // The next pass starts from the first envelope, and does not inherit that expiry.
+    database
+        .execute("UPDATE envelope SET topic_id = 2, epoch = 0 WHERE seq = 1", &[])
+        .expect("moved");
+    let before = count(&database);
+    assert!(start_and_run(&database, 1 << 61, 2));
+    assert_eq!(count(&database), before - 1);
+    assert_eq!(stored_due_ms(&database), None);
+}
+
+// OPS-002
+#[test]
+fn a_pass_writes_one_row_after_its_first_step_and_then_one_a_minute() {
+    let database = shard_with(62 * u64::from(SWEEP_ROWS), "1", "1", EXPIRED);
+    let retention = Retention::load(&database).expect("the stored state");
+    let rows_written = || select_number(&database, "SELECT total_changes()");
+    let mut writes = Vec::new();
+    for step in 0..62 {
+        let before = rows_written();
+        retention.sweep(&database, NOW_NS, None).expect("a step");
+        writes.extend((before..rows_written()).map(|_| step));
+    }
+    assert_eq!(writes, [0, 60]);
+}
+
+// OPS-002
+#[test]
+fn an_interrupted_scan_does_not_apply_to_a_topic_that_was_created_later_with_the_same_id() {
+    let database = shard_with(STEP_ROWS + 100, "1", "9", EXPIRED);
+    assert!(!start_and_run(&database, NOW_NS, 1));
+    let replace = format!(
+        "UPDATE envelope SET seq = seq + 10000, epoch = 1, server_ns = x'{:016x}'",
+        NOW_NS + 1
+    );
+    database.execute(&replace, &[]).expect("replaced");
+    assert!(start_and_run(&database, 2 * NOW_NS, 20));
+    assert_eq!(count(&database), STEP_ROWS + 100);
+}
+
+// OPS-002
+#[test]
+fn a_pass_that_was_due_in_release_0_7_0_survives_restarts_after_the_migration() {
+    let database = Database::in_memory().expect("a database");
+    for statement in include_str!("schema_0_7_0.sql").split_terminator(";\n") {
+        database.execute(statement, &[]).expect("the old schema");
+    }
+    let spared = u64::from(SWEEP_ROWS);
+    let epoch = format!("i <= {spared}");
+    fill(&database, spared + 10, &epoch, &epoch, EXPIRED);
+
+    storage::migrate(&database, &schema::SCHEMA).expect("migrated");
+    assert_eq!(stored_due_ms(&database), Some(1));
+    assert!(!start_and_run(&database, NOW_NS, 1));
+    assert!(start_and_run(&database, NOW_NS, 1));
+    assert_eq!(count(&database), spared + 1);
 }

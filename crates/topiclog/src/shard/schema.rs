@@ -56,5 +56,5 @@ pub(crate) const SCHEMA: Schema = Schema {
         push::EVENT_TABLE,
         loan::TABLE,
     ],
-    migrations: &[],
+    migrations: &[retention::ADD_CHECKPOINT, catalog::ADD_SEARCH_CURSOR],
 };

@@ -1,10 +1,12 @@
 //! Tests the archive with backups, and with a database that returns to an earlier state.
 
-use conclave_topiclog::Configuration;
+use bytes::Bytes;
+use conclave_topiclog::{Configuration, platform::ObjectName};
 
 use super::{
     archive::{DAY_MS, SHARD, assert_at_rest, delete_topic, fill, logs, world_with},
-    world::CallFate,
+    files::world_with_files,
+    world::{CallFate, World},
 };
 
 #[test]
@@ -64,4 +66,61 @@ fn a_shard_that_returns_to_yesterday_finds_its_bodies_and_deletes_the_later_segm
         assert_at_rest(&world, 3);
         assert!(logs(&world) == before);
     }
+}
+
+/// Puts `count` segments that no catalog lists into the bucket, with names that start with `prefix`.
+fn add_orphans(world: &World, owner: ObjectName, prefix: &str, count: u32) {
+    let orphans = (0..count).map(|number| (format!("{prefix}{number}"), Bytes::new()));
+    let mut folders = world.bucket().folders.borrow_mut();
+    folders.entry(owner).or_default().extend(orphans);
+}
+
+/// Announces a point-in-time recovery, which makes `owner` search for orphaned segments.
+fn start_search(world: &World, owner: ObjectName, label: &str) {
+    world.redeploy(Configuration {
+        restored: label.to_owned(),
+        ..(*world.configuration()).clone()
+    });
+    world
+        .operate("status", &serde_json::Value::Null)
+        .expect("a status");
+    assert!(world.is_awake(owner));
+}
+
+/// Gives `owner` time for one step of its search, and restarts it. Returns how many segments it has found.
+fn step_and_restart(world: &World, owner: ObjectName) -> usize {
+    world.advance_ms(world.alarm_in_ms(owner).expect("an alarm") + 50);
+    world.run_sql(owner, "SELECT 1 FROM segment").len()
+}
+
+#[test]
+fn a_search_for_orphaned_segments_ends_although_its_object_keeps_restarting() {
+    for owner in [SHARD, ObjectName::Files] {
+        let world = world_with_files(true, |_| {});
+        add_orphans(&world, owner, "a", 1_100);
+        start_search(&world, owner, "today");
+        let found = [(); 3].map(|()| step_and_restart(&world, owner));
+        assert_eq!(found, [500, 1_000, 1_100], "{owner}");
+        world.advance_ms(120_000);
+        assert!(world.alarm_in_ms(owner) > Some(DAY_MS), "{owner}");
+    }
+}
+
+#[test]
+fn a_recovery_or_a_restore_starts_an_unfinished_search_again() {
+    let world = world_with(true, |_| {});
+    add_orphans(&world, SHARD, "c", 1_100);
+    start_search(&world, SHARD, "today");
+    assert_eq!(step_and_restart(&world, SHARD), 500);
+    let backup = world.back_up();
+
+    add_orphans(&world, SHARD, "b", 1);
+    start_search(&world, SHARD, "tomorrow");
+    world.advance_ms(60_000);
+    assert_eq!(world.run_sql(SHARD, "SELECT 1 FROM segment").len(), 1_101);
+
+    start_search(&world, SHARD, "today");
+    world.restore(&backup).expect("restored");
+    world.advance_ms(60_000);
+    assert_eq!(world.run_sql(SHARD, "SELECT 1 FROM segment").len(), 1_101);
 }

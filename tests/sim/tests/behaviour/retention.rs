@@ -8,6 +8,7 @@ use conclave_topiclog::{
     platform::ObjectName,
     shard::retention::{EXPIRY_SLACK_MS, PASS_INTERVAL_MS, SKIP_ROWS, SWEEP_PAUSE_MS, SWEEP_ROWS},
 };
+use serde_json::{Value, json};
 
 use super::{
     client::*,
@@ -75,6 +76,59 @@ fn deletion_is_bounded_per_turn_survives_restarts_and_ends() {
         None,
         "nothing can expire any more"
     );
+}
+
+// OPS-002
+#[test]
+fn a_backup_and_a_reshard_continue_the_pass_that_they_interrupt() {
+    let world = world_with(1);
+    let per_group = SWEEP_ROWS as usize / 2;
+    let groups = Vec::from_iter((0..8).map(group));
+    for group in &groups {
+        let envelopes = (0..per_group).map(|n| message(group, &n.to_string()));
+        world.publish(envelopes.collect()).expect("published");
+    }
+    let left = |world: &World| {
+        let logs = groups.iter().map(|group| world.read_all(&group_topic(group)));
+        logs.map(|log| log.len()).sum::<usize>()
+    };
+    world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + SWEEP_PAUSE_MS / 2);
+    assert_eq!(left(&world), 6 * per_group + 2);
+    let restored = world_with(1);
+    restored.set_clock_ns(world.now_ns());
+    restored.restore(&world.back_up()).expect("restored");
+    world.reshard(4);
+    for world in [world, restored] {
+        world.advance_ms(60_000);
+        assert_eq!(left(&world), groups.len());
+    }
+}
+
+// OPS-002
+#[test]
+fn the_status_reports_a_pass_that_has_not_finished_a_day_after_it_was_due() {
+    let shard = ObjectName::Shard(0);
+    let world = world_with(1);
+    let advice = || {
+        let mut status = world.operate("status", &Value::Null).expect("a status");
+        status["objects"][0]["archive"]["advice"].take()
+    };
+    world.say(&group(0), "expires");
+    world.say(&group(0), "head");
+    world.run_sql(
+        shard,
+        "CREATE TRIGGER failing BEFORE DELETE ON envelope BEGIN SELECT RAISE(ABORT, 'failed'); END",
+    );
+    let skip_ms = |milliseconds: u64| world.set_clock_ns(world.now_ns() + milliseconds * 1_000_000);
+    skip_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + PASS_INTERVAL_MS - 60_000);
+    assert_eq!(advice(), json!([]));
+    skip_ms(120_000);
+    let overdue =
+        "is 24 h behind on deleting expired envelopes; if this persists, check whether it keeps restarting";
+    assert_eq!(advice(), json!([overdue]));
+    world.run_sql(shard, "DROP TRIGGER failing");
+    world.advance_ms(60_000);
+    assert_eq!(advice(), json!([]));
 }
 
 /// The longest time between two frames for a client that keeps reading, in milliseconds.

@@ -6,6 +6,7 @@ use conclave_proto::conclave::internal::v1::{NewEnvelope, StoreRequest};
 use conclave_sql::Row;
 use conclave_topiclog::{
     answer,
+    host::FINISH_AFTER_MS,
     platform::{ObjectName, Platform as _},
 };
 use prost::Message as _;
@@ -13,7 +14,7 @@ use prost::Message as _;
 use super::{
     client::*,
     conditions::{envelope, store},
-    world::World,
+    world::{CallFate, World},
 };
 
 /// The field 1,000 with the value 1.
@@ -95,7 +96,8 @@ fn every_object_refuses_the_data_of_an_unpublished_build_and_leaves_it_unchanged
         let world = World::new(4);
         // Even a refused call makes the object create its tables.
         refusal(&world, object, method, LATER_FIELD.to_vec());
-        world.run_sql(object, &format!("UPDATE migration SET version = {version}"));
+        world.run_sql(object, "DELETE FROM migration");
+        world.run_sql(object, &format!("INSERT INTO migration VALUES ({version})"));
         let before = all_rows(&world, object);
 
         let Status { code, message, .. } = refusal(&world, object, method, Vec::new());
@@ -106,4 +108,35 @@ fn every_object_refuses_the_data_of_an_unpublished_build_and_leaves_it_unchanged
         );
         assert_eq!(all_rows(&world, object), before, "{object}");
     }
+}
+
+#[test]
+fn a_restore_finishes_although_an_upgrade_comes_between_its_check_and_its_start() {
+    let world = World::new(2);
+    let shard = ObjectName::Shard(1);
+    let group = group_on(&world, 1, 0);
+    let kept = world.say(&group, "kept");
+    let backup = world.back_up();
+    world.on_call(move |object, method| {
+        if object == shard && method.ends_with("restore-start") {
+            CallFate::LoseRequest
+        } else {
+            CallFate::Answer
+        }
+    });
+    world.restore(&backup).expect_err("interrupted");
+    // Return the shard to the schema with which release 0.7.0 would have checked it.
+    for statement in [
+        "ALTER TABLE retention DROP COLUMN after_seq",
+        "ALTER TABLE retention DROP COLUMN earliest_ns",
+        "ALTER TABLE retention DROP COLUMN scans",
+        "ALTER TABLE archive DROP COLUMN search_volume",
+        "ALTER TABLE archive DROP COLUMN search_after",
+        "DELETE FROM migration WHERE version > 7",
+    ] {
+        world.run_sql(shard, statement);
+    }
+    world.without_faults();
+    world.advance_ms(2 * FINISH_AFTER_MS);
+    assert_eq!(stored_ids(&world.read_all(&group_topic(&group))), [kept]);
 }

@@ -11,7 +11,10 @@ use futures_util::future::join_all;
 use prost::Message as _;
 
 use crate::{
-    answer::decode_message, archive::catalog::integers, platform::ObjectPlatform, shard::Shard,
+    answer::decode_message,
+    archive::catalog::{self, integers},
+    platform::ObjectPlatform,
+    shard::Shard,
     status::from_sql_error,
 };
 
@@ -40,7 +43,8 @@ pub(crate) fn borrow(sql: &impl Sql, parent: u32) -> Result<(), SqlError> {
     // Reset the archive's counters, and schedule a new search for orphaned segments, because a restore may
     // have emptied this shard, and copying the parent's catalogue has overwritten this shard's list of
     // segments to delete.
-    sql.execute("UPDATE archive SET bytes = 0, failure = '', is_restored = 1", &[])
+    sql.execute("UPDATE archive SET bytes = 0, failure = ''", &[])?;
+    catalog::request_search(sql)
 }
 
 impl<P: ObjectPlatform> Shard<P> {

@@ -22,7 +22,7 @@ use crate::{
     archive::{
         ABANDONED_MS, ArchiveSettings,
         catalog::{self, Progress},
-        search::Search,
+        search,
         store::Store,
     },
     platform::ObjectPlatform,
@@ -56,7 +56,6 @@ pub(super) struct Archiving<P> {
     is_running: Cell<bool>,
     /// The earliest time at which each task may be retried after a failure, indexed by `Task`.
     retry_at_ms: [Cell<u64>; TASKS.len()],
-    search: Search,
     readers: RefCell<BucketTable<CallerId>>,
 }
 
@@ -67,7 +66,6 @@ impl<P: ObjectPlatform> Archiving<P> {
             store: Store::new(platform, shard, settings.volume_bytes),
             is_running: Cell::default(),
             retry_at_ms: Default::default(),
-            search: Search::default(),
             readers: RefCell::new(BucketTable::new(READERS_MAX)),
         })
     }
@@ -129,10 +127,7 @@ impl<P: ObjectPlatform> Shard<P> {
 
     async fn step(&self, task: Task) -> Result<(), Status> {
         match task {
-            Task::Search => {
-                let Archiving { search, store, .. } = &self.archiving;
-                search.step(&self.platform, store, &self.configuration).await
-            }
+            Task::Search => search::step(&self.platform, &self.archiving.store, &self.configuration).await,
             Task::Compact => self.compact_segment().await,
             Task::Move => self.move_bodies().await,
         }
