@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, retireDevice } from "../../web-client/ts/app.ts";
+import { readContent } from "../../web-client/ts/rules/content/read.ts";
 import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
 import { identityOf, seedCrypto } from "../support/year/identity.mjs";
@@ -70,6 +71,33 @@ test("a view neither uploads nor stores a reply to a waiting invitation until it
   assert.equal(await done(outcomeOf(view.send("Yes", { files: [new Blob(["a file"])] }))), "certification-unavailable");
   assert.deepEqual([attach.mock.callCount(), view.get().rows], [0, []]);
   assert.equal(await done(outcomeOf(view.accept().then(() => view.send("Yes")))), "stored");
+});
+
+/** Previews and accepts an invitation, and replies at once. Returns the reply's context and the offer's hash. */
+async function replyToPreview(beforeAccepting) {
+  const { world, process } = await authorWithView();
+  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const engine = new Engine(world, identityOf("hasty"), { admitsAll: false });
+  const { endpoint } = new Process(engine);
+  const inviter = conversation(process.endpoint, endpoint.address);
+  await done(inviter.send("5 million"));
+  const view = conversation(endpoint, process.endpoint.address);
+  await done(view.subscribe(() => undefined));
+  assert.equal(view.get().invitation.preview, "5 million");
+  beforeAccepting?.(engine.sides.get(view.address));
+  await done(view.accept().then(() => view.send("Yes")));
+  const reply = view.get().rows.find(({ mine }) => mine);
+  return { context: readContent(reply.content).context, offer: (await done(inviter.load())).rows[0].hash };
+}
+
+test("a reply that is sent right after accepting waits for the previewed post, and lists it", async () => {
+  const { context, offer } = await replyToPreview();
+  assert.deepEqual([context.otherPosts, context.meanwhile], [undefined, [offer]]);
+});
+
+test("a reply to a previewed post that does not arrive is marked, because that post could be replaced", async (t) => {
+  const { context } = await replyToPreview((side) => t.mock.method(side, "syncSoon", () => undefined));
+  assert.equal(context.otherPosts, true);
 });
 
 test("`close` also waits for a send that starts while it is waiting", async () => {

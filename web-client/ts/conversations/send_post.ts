@@ -58,7 +58,7 @@ function attachAll(endpoint: Endpoint, files: readonly Blob[], options: AttachOp
  * The information that a view needs, in addition to its rows, to write a post's context (the record of which posts its
  * author had been shown).
  */
-export type Recalled = Pick<Shown, "changed" | "absent" | "lastRead">;
+export type Recalled = Pick<Shown, "changed" | "absent" | "awaitsFirstPost" | "lastRead">;
 
 /** The state and callbacks that `sendPost` needs from the view. */
 interface Sender {

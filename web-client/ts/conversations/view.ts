@@ -7,6 +7,7 @@ import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.
 import { ConclaveError } from "../rules/errors.js";
 import type { Wait } from "../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
+import { Deferred } from "../rules/util/deferred.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { InvitationPreview } from "./invitation_preview.js";
 import { LiveValue } from "./live.js";
@@ -29,6 +30,9 @@ import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
 import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
+
+/** How long a reply that is sent right after accepting an invitation waits for the post that it answers. */
+const FIRST_POST_WAIT_MS = 3_000;
 
 /** The number of pages that `scan` reads per batch. */
 const SCAN_PAGES = 10;
@@ -278,9 +282,27 @@ export class View implements ConversationView {
     // The user may be replying to rows that were loaded while the store was still being verified. Reload those, because
     // they have not yet been compared with the record of posts shown earlier.
     if (this.#loaded) await this.#replaceEarlyRows();
+    // A post that arrives during the wait is not among these rows, so the context lists it as shown earlier.
     const loaded = this.#loaded;
-    const discrepancies = this.#recollection.current.discrepanciesWith(loaded?.rows ?? []);
-    return { ...discrepancies, lastRead: loaded && (await this.#lastReadAbove(loaded)) };
+    if (this.#recollection.current.awaitsFirstPost) await this.#waitForFirstPost();
+    const { current } = this.#recollection;
+    return {
+      ...current.discrepanciesWith(loaded?.rows ?? []),
+      awaitsFirstPost: current.awaitsFirstPost,
+      lastRead: loaded && (await this.#lastReadAbove(loaded)),
+    };
+  }
+
+  /** Waits up to `FIRST_POST_WAIT_MS` for the post that an invitation has previewed, because a preview has no hash. */
+  async #waitForFirstPost(): Promise<void> {
+    const ended = new Deferred<void>();
+    const cancelTimer = this.#services.endpoint.clock.startTimer(() => ended.resolve(), FIRST_POST_WAIT_MS);
+    const unsubscribe = this.#live.subscribe(() => {
+      if (!this.#recollection.current.awaitsFirstPost) ended.resolve();
+    });
+    await ended.promise;
+    cancelTimer();
+    unsubscribe();
   }
 
   /** Returns the post immediately before the first unread post, if that unread post precedes the loaded rows. */

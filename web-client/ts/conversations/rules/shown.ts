@@ -36,6 +36,8 @@ export interface Shown extends Discrepancies {
   readonly present: readonly Row[];
   /** The posts just before the first row that the view has read from the store but does not display. */
   readonly earlier: readonly HistoryEntry[];
+  /** Whether an invitation has previewed a post that has not arrived yet, and therefore has no hash to list. */
+  readonly awaitsFirstPost: boolean;
   /** The post immediately before the first unread post, if that unread post is in an older page that is not loaded. */
   readonly lastRead: Anchor | undefined;
 }
@@ -43,7 +45,7 @@ export interface Shown extends Discrepancies {
 /** Returns the fields of a new post's context that describe what its author was shown. */
 export function contextOf(facts: Shown): Omit<PostContext, "at" | "replyTo"> {
   const shown = facts.reachedUpTo ? limitTo(facts.reachedUpTo, facts) : facts;
-  const { own, reached, present, absent, changed } = shown;
+  const { own, reached, present, absent, changed, awaitsFirstPost } = shown;
   const after = afterOf(shown);
   const announced = uncertifiedOf(reached, own);
   // List every uncertified post that was shown, even one that arrived after the author started typing. Otherwise it
@@ -52,8 +54,8 @@ export function contextOf(facts: Shown): Omit<PostContext, "at" | "replyTo"> {
   // it anyway.
   const listed = new Set([...announced, ...uncertifiedOf(present, own), ...absent]);
   // If a post was replaced after it was shown, the author may be replying to either version. List neither, because a
-  // dishonest member could get the listed version certified.
-  if (changed.length > 0 || listed.size > LISTED_POSTS_MAX) return { after, otherPosts: true };
+  // dishonest member could get the listed version certified. A post that cannot be listed needs the same warning.
+  if (changed.length > 0 || awaitsFirstPost || listed.size > LISTED_POSTS_MAX) return { after, otherPosts: true };
   return { after, announced, meanwhile: [...listed].slice(announced.length) };
 }
 
