@@ -137,6 +137,21 @@ test("switching to another conversation saves the text at once", async () => {
   assert.equal((await reload(tab)).text(), "Yes");
 });
 
+test("a provider that unmounts saves the text before it closes the endpoint", async (t) => {
+  const { done, typeQuickly, tab, reload } = await annsBrowser();
+  const { endpoint } = tab.process;
+  await typeQuickly(tab);
+  // Delay the write, as the call to a web worker does.
+  const { put } = endpoint.values;
+  t.mock.method(endpoint.values, "put", async (...entry) => {
+    await new Promise((resolve) => endpoint.clock.startTimer(resolve, 5 * MOMENT_MS));
+    return put(...entry);
+  });
+  tab.unmount();
+  await done(endpoint.close());
+  assert.equal((await reload(tab)).text(), "Yes");
+});
+
 test("the browser asks before leaving while a save is scheduled", async () => {
   const { moment, typeQuickly, tab, asksBeforeLeaving } = await annsBrowser();
   await typeQuickly(tab);

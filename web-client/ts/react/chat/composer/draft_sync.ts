@@ -70,9 +70,17 @@ export class DraftSync {
     this.#stopWatching = stop;
     this.#sync();
     return () => {
-      this.saveNow();
+      this.#saveBeforeClosing(endpoint);
       if (this.#field.get() === undefined) stop();
     };
+  }
+
+  /** Saves any unsaved change as a pending send, which a provider that unmounts too waits for before it closes. */
+  #saveBeforeClosing({ pendingSends, log }: Endpoint): void {
+    if (this.isSaved) return;
+    this.saveNow();
+    const saved = (): Promise<void> => this.#queue.run(this.#key, () => Promise.resolve());
+    pendingSends.prepare(saved).catch(log.onFailure("saving a draft"));
   }
 
   /** Saves any unsaved change as soon as the throttle allows. */
