@@ -242,13 +242,15 @@ test("a comparison warns if one name, or two that look alike, have two keys, and
   for (const [real, imitation] of [
     ["alice@example.org", "Alice@example.org"],
     ["alice@example.org", "a1ice@exarnple.org"],
+    ["ann_lee@example.org", "ann.lee@example.org."],
   ]) {
     const files = [member("u-one", "6", `user:${real}`), member("u-other", "7", `user:${imitation}`)];
     const { kind, headline, summary } = compare(fileOf("first", shop, files[0]), fileOf("second", shop, files[1]));
     assert.deepEqual([kind, headline], ["two-keys", `${imitation} and ${real} have different keys in the two files`]);
     assert.match(summary, /^The names look alike, so one of the files may be forged/);
   }
-  assert.equal(compare(fileOf("first", shop), fileOf("second", member("sh0p", "2"))).kind, "two-keys");
+  for (const imitation of [member("sh0p", "2"), member("u-other", "2", "user:shop ")])
+    assert.equal(compare(fileOf("first", shop), fileOf("second", imitation)).kind, "two-keys");
 
   const withBothDevices = fileOf("first", shop, laptop, phone);
   assert.equal(compare(withBothDevices, withBothDevices).kind, "same");

@@ -36,13 +36,14 @@ export function namesText(
 
 /**
  * Normalises a name so that easily confused names become equal. An agent's name contains only `a` to `z`, digits and
- * hyphens, but a user id can also contain capitals.
+ * hyphens, but a user id can also contain capitals and punctuation. Characters outside ASCII need no handling, because
+ * a report shows them as escapes and warns about them.
  */
 function shapeOf(name: string): string {
   return name
     .toLowerCase()
-    .replaceAll("-", "")
-    .replace(/[1i]/g, "l")
+    .replace(/[\s._-]/g, "")
+    .replace(/[1i|]/g, "l")
     .replaceAll("0", "o")
     .replaceAll("rn", "m")
     .replaceAll("vv", "w");
