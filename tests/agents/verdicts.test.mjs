@@ -179,6 +179,8 @@ test("a checker that fails does not exit with the status of a verdict", async ()
     "a missing file": { words: ["verify", "missing.jsonl"] },
     "a folder": { words: ["verify", SAMPLE, folder.path, "--json"] },
     "an unknown option": { words: ["verify", SAMPLE, "--fingerprint"], usage: true },
+    "an attachment named -h": { words: ["verify", SAMPLE, "-h"], usage: true },
+    "a missing attachment named -h, after --": { words: ["verify", SAMPLE, "--", "-h"] },
     "a closed pipe": { isPipeClosed: true },
     "an unusable wasm module": { node: preloading("WebAssembly.compile = () => Promise.reject(new Error())") },
     "a failed allocation": { node: preloading("Blob.prototype.slice = () => new ArrayBuffer(2 ** 53)") },

@@ -38,8 +38,10 @@ try {
 function fail(thrown: unknown): number {
   if (stop.signal.aborted) return EXIT.interrupted;
   const isUsage = thrown instanceof CommanderError;
-  // Commander has already printed the help or the version.
-  if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help")) return thrown.exitCode;
+  // Commander has already printed the help or the version. For `verify`, status 0 means "verified", so it must not
+  // result from an attachment that is named `-h`.
+  if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help"))
+    return isVerify && words.length > 2 ? EXIT.verifyFailure : thrown.exitCode;
   const error = report(isUsage ? new AgentError("usage", describe(thrown).replace(/^error: /, "")) : thrown);
   console.error(
     markHidden(

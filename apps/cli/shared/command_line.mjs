@@ -9,6 +9,12 @@ import { endProgress, table } from "./terminal.mjs";
 
 export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
 
+/** Returns whether a subcommand should print its help instead of running. Words after `--` are not options. */
+export function asksForHelp(/** @type {string[]} */ words) {
+  const options = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
+  return options.includes("--help") || options.includes("-h");
+}
+
 /**
  * Creates the `main` function of a subcommand. `argument` is the name of its positional argument, if any, in brackets
  * if optional. `more` is the name of any further arguments. `run` may return an exit code. If it fails, `main` returns
@@ -23,7 +29,7 @@ export const EXIT = { done: 0, failed: 1, usage: 2, warnings: 3 };
 export function defineCommand({ about, argument, more, options, details }, run) {
   return (program, words, failureStatus) => {
     const parseAndRun = async () => {
-      if (words.includes("--help") || words.includes("-h")) {
+      if (asksForHelp(words)) {
         const usage = ["Usage:", program, argument, more, "[OPTIONS]"].filter(Boolean).join(" ");
         console.log([about, usage, describeOptions(Object.values(options)), details].join("\n\n"));
         return EXIT.done;

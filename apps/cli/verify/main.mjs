@@ -5,10 +5,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { pipeline } from "node:stream/promises";
 import { checkExport, ConclaveError, EXIT_BY_VERDICT, isKeyText, reportOutput } from "#client/verify";
-import { defineCommand } from "../shared/command_line.mjs";
+import { asksForHelp, defineCommand, EXIT } from "../shared/command_line.mjs";
 import { Failure, messageOf, UsageFailure } from "../shared/failure.mjs";
 
-export const main = defineCommand(
+const command = defineCommand(
   {
     about: "Checks an exported conversation. Works offline.",
     argument: "FILE",
@@ -22,7 +22,7 @@ export const main = defineCommand(
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },
     details:
-      "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed where it ends, 5 if the report\nhas warnings, 4 if no --key was given, and 1 if the export is invalid or an attached file does not match.\nAny other status, such as 7, means that the command failed, and says nothing about the file.\nNotes on messages do not affect the exit status, so read the messages that matter to you.",
+      "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed where it ends, 5 if the report\nhas warnings, 4 if no --key was given, and 1 if the export is invalid or uncheckable, or an attached file does not match.\nAny other status, such as 7, means that the command failed, and says nothing about the file.\nNotes on messages do not affect the exit status, so read the messages that matter to you.",
   },
   async (options, file, attached) => {
     // If `--key` looks like a key or fingerprint, never treat it as a file name, because a forger could send a file
@@ -34,6 +34,15 @@ export const main = defineCommand(
     return EXIT_BY_VERDICT[report.verdict];
   },
 );
+
+/**
+ * Runs the command. Status 0 means "verified", so it must not result from an attachment that is named `-h`.
+ * @type {typeof command}
+ */
+export async function main(program, words, failureStatus) {
+  const status = await command(program, words, failureStatus);
+  return asksForHelp(words) && words.length > 1 ? EXIT.usage : status;
+}
 
 /** @param {unknown} error @returns {never} */
 function asFailure(error) {
