@@ -48,13 +48,17 @@ describe("the command in a clone", () => {
     assert.match(await run(0, "operate", "status", "--url", url), /^Health check +passes/m);
     await pressCtrlC(server);
 
-    assert.match(await run(1, "check", url), /no response from this address/);
+    assert.match(await run(1, "operate", "status", "--url", url), /add CONCLAVE_OPERATOR_TOKEN to \.dev\.vars/);
+    const diagnosis = await run(1, "check", url);
+    assert.match(diagnosis, /no response from this address/);
+    assert.equal(diagnosis.match(/Nothing is listening there/g).length, 1);
     user.write("empty.jsonl", "");
     assert.match(await run(1, "verify", "empty.jsonl"), /^This file cannot be read as a conversation/m);
     assert.match(await run(7, "verify", "missing.jsonl"), /file not found/);
     // Running wrangler would start a release build, so stop at the last check before it.
     user.write("other.toml", 'name = "other"\nvars.CONCLAVE_IDENTIFIER = "other"');
     assert.match(await run(1, "deploy", "--config", "other.toml"), /the binding .*ConclaveSequencer.* is missing/);
+    assert.match(await run(0, "init", "--help"), /^Usage: conclave init/m);
     await assertAsksFor("cargo xtask release", ["init", "bundle"]);
   });
 

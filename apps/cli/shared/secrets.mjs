@@ -6,7 +6,7 @@ import path from "node:path";
 import { cleartextProblem } from "./cleartext.mjs";
 import { Failure } from "./failure.mjs";
 import { PRIVATE_FOLDER, privateFolder, readJson, writeJson, writePrivately } from "./files.mjs";
-import { variablesOfFile } from "./variables.mjs";
+import { VARIABLES_FILE, variablesOfFile } from "./variables.mjs";
 
 /**
  * @typedef {{ origins: string[], secrets: Record<string, string>, owner?: string }} Kept A deployment's saved secrets.
@@ -53,8 +53,11 @@ export function secretFor(/** @type {string} */ url, /** @type {string} */ name)
  * addresses.
  */
 export function operatorTokenFor(/** @type {string} */ url) {
-  const isLocal = url.startsWith("http:") && URL.canParse(url) && cleartextProblem(new URL(url)) === undefined;
-  return secretFor(url, OPERATOR_TOKEN) ?? (isLocal ? variablesOfFile()[OPERATOR_TOKEN] : undefined);
+  return secretFor(url, OPERATOR_TOKEN) ?? (isLocal(url) ? variablesOfFile()[OPERATOR_TOKEN] : undefined);
+}
+
+function isLocal(/** @type {string} */ url) {
+  return url.startsWith("http:") && URL.canParse(url) && cleartextProblem(new URL(url)) === undefined;
 }
 
 /**
@@ -68,8 +71,11 @@ export function requireOperatorToken(/** @type {string} */ url, /** @type {strin
     .flatMap(({ origins }) => origins)
     .map((origin) => `\nThis folder has the token for --url ${origin}`)
     .join("");
+  const local = isLocal(url)
+    ? `\nIf this server has no token yet, add ${OPERATOR_TOKEN} to ${VARIABLES_FILE}, with at least 32 characters, and restart it`
+    : "";
   throw new Failure(
-    `no token for ${url}: check the address, or set the environment variable ${OPERATOR_TOKEN}${others}`,
+    `no token for ${url}: check the address, or set the environment variable ${OPERATOR_TOKEN}${others || local}`,
   );
 }
 

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { archiveName } from "../init/release_folder.mjs";
-import { EXIT } from "../shared/command_line.mjs";
+import { asksForHelp, EXIT } from "../shared/command_line.mjs";
 import { scratchFolder } from "../shared/files.mjs";
 import { PACKAGE } from "../shared/package.mjs";
 import { GATEWAY_PACKAGE } from "../shared/programs.mjs";
@@ -69,7 +69,8 @@ const SOURCES = new Map([
  * @returns {Promise<number>}
  */
 export async function runInCheckout(name, module, words, failureStatus) {
-  const { needs, remedy, install } = SOURCES.get(name) ?? FROM_BUILD;
+  const source = SOURCES.get(name) ?? FROM_BUILD;
+  const { needs, remedy, install } = source === FROM_RELEASE && asksForHelp(words) ? FROM_SOURCES : source;
   const missing = needs.find((file) => !fs.existsSync(inCheckout(file)));
   if (missing !== undefined) {
     console.error(`error: this clone has no ${missing} yet; run \`${remedy}\` in it first`);

@@ -67,7 +67,8 @@ export function describeError(error, secrets = []) {
   const { code, text } = innermost(error);
   const advice = ADVICE.find(([pattern]) => pattern.test(`${code} ${text}`))?.[1];
   const short = printableText(text, secrets);
-  if (advice === undefined) return short;
+  // The text already has the advice if it came from an earlier call.
+  if (advice === undefined || short.includes(advice)) return short;
   return [short.replace(/\.$/, ""), advice, proxyNote(`${code} ${text}`)].filter(Boolean).join(". ");
 }
 
