@@ -79,7 +79,7 @@ export const COMMANDS = {
     options: ["backend-only"],
     summary: "Show backend and agent health, the main settings, and the state and size of every object",
     details:
-      "Exits with 3 if there is a warning: your agent is unreachable or not working, an object is not serving,\nit is time to reshard, or an archive is failing or filling up.",
+      "Exits with 3 if there is a warning: your agent is unreachable or not working, an object is not serving,\nit is time to reshard, an archive is failing or filling up, or deleting expired envelopes is overdue.",
     run: status,
   },
   topics: {
