@@ -73,7 +73,10 @@ test("a view neither uploads nor stores a reply to a waiting invitation until it
   assert.equal(await done(outcomeOf(view.accept().then(() => view.send("Yes")))), "stored");
 });
 
-/** Previews and accepts an invitation, and replies at once. Returns the reply's context and the offer's hash. */
+/**
+ * Previews and accepts an invitation, and replies twice without showing any row. Returns the replies' contexts and the
+ * offer's hash.
+ */
 async function replyToPreview(beforeAccepting) {
   const { world, process } = await authorWithView();
   const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
@@ -82,22 +85,33 @@ async function replyToPreview(beforeAccepting) {
   const inviter = conversation(process.endpoint, endpoint.address);
   await done(inviter.send("5 million"));
   const view = conversation(endpoint, process.endpoint.address);
-  await done(view.subscribe(() => undefined));
+  const unsubscribe = await done(view.subscribe(() => undefined));
   assert.equal(view.get().invitation.preview, "5 million");
+  unsubscribe();
   beforeAccepting?.(engine.sides.get(view.address));
-  await done(view.accept().then(() => view.send("Yes")));
-  const reply = view.get().rows.find(({ mine }) => mine);
-  return { context: readContent(reply.content).context, offer: (await done(inviter.load())).rows[0].hash };
+  async function reply() {
+    await view.accept();
+    await view.send("Hello");
+    await view.send("Yes");
+  }
+  await done(reply());
+  const replies = (await done(view.load())).rows.filter(({ mine }) => mine);
+  const contexts = replies.map(({ content }) => readContent(content).context);
+  return { contexts, offer: (await done(inviter.load())).rows[0].hash };
 }
 
 test("a reply that is sent right after accepting waits for the previewed post, and lists it", async () => {
-  const { context, offer } = await replyToPreview();
-  assert.deepEqual([context.otherPosts, context.meanwhile], [undefined, [offer]]);
+  const { contexts, offer } = await replyToPreview();
+  const listed = contexts.map(({ announced = [], meanwhile = [] }) => [...announced, ...meanwhile]);
+  assert.deepEqual(listed, [[offer], [offer]]);
 });
 
 test("a reply to a previewed post that does not arrive is marked, because that post could be replaced", async (t) => {
-  const { context } = await replyToPreview((side) => t.mock.method(side, "syncSoon", () => undefined));
-  assert.equal(context.otherPosts, true);
+  const { contexts } = await replyToPreview((side) => t.mock.method(side, "syncSoon", () => undefined));
+  assert.deepEqual(
+    contexts.map(({ otherPosts }) => otherPosts),
+    [true, true],
+  );
 });
 
 test("`close` also waits for a send that starts while it is waiting", async () => {

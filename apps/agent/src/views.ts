@@ -61,7 +61,7 @@ export function contentView(content: Content, hash?: string): ContentView {
 
 const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
   "other-posts":
-    "Its author reports seeing messages that differ from those above, or more messages than could be listed.",
+    "Its author reports seeing messages that differ from those above, or messages that could not be listed.",
   missing: "Its author reports seeing a message that is not in this conversation. The messages above may also differ.",
   overtaking: "Its author reports having already seen a message that appears below it.",
   "stray-reply": "It replies to a message that does not appear above it.",

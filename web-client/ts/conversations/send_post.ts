@@ -73,7 +73,7 @@ interface Sender {
    * `LoadedConversation.earlier`.
    */
   readonly earlier: readonly HistoryEntry[];
-  readonly recall: () => Promise<Recalled>;
+  readonly recall: (shown: readonly Row[]) => Promise<Recalled>;
   /**
    * Called after a post has been stored whose context reports discrepancies (previously shown posts that have changed
    * or disappeared). Must not reject.
@@ -98,7 +98,7 @@ export function sendPost(
     const rows = { own: endpoint.address, reached: [...shown], reachedUpTo, present: lastShown, earlier };
     // Before uploading, look up which previously shown posts have changed or disappeared. A change that happens during
     // a slow upload must be reported by the next post, not by this one.
-    const recalling = recall();
+    const recalling = recall(lastShown);
     // Expected: the same error is thrown below, where `recalling` is awaited.
     recalling.catch(() => undefined);
     // Upload before joining the conversation's send queue, so that only this post waits for its files. Without files,

@@ -31,8 +31,11 @@ import type { Services } from "./services.js";
 import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
 
-/** How long a reply that is sent right after accepting an invitation waits for the post that it answers. */
-const FIRST_POST_WAIT_MS = 3_000;
+/**
+ * How long a reply that is sent right after accepting an invitation waits for the post that it answers. It must be
+ * shorter than the time that `Endpoint.close` allows for pending sends.
+ */
+const FIRST_POST_WAIT_MS = 2_000;
 
 /** The number of pages that `scan` reads per batch. */
 const SCAN_PAGES = 10;
@@ -168,7 +171,7 @@ export class View implements ConversationView {
       checkPosting: () => this.#checkPosting(),
       lastShown: this.#shown,
       earlier: this.#loaded?.earlier ?? [],
-      recall: () => this.#recall(),
+      recall: (shown: readonly Row[]) => this.#recall(shown),
       onReported: (discrepancies: Discrepancies) => this.#onReported(discrepancies),
     };
     const post = await sendPost(sender, content, options);
@@ -278,16 +281,18 @@ export class View implements ConversationView {
    * Returns the information, other than the rows, that is needed to write a new post's context (the record of which
    * posts its author had been shown).
    */
-  async #recall(): Promise<Recalled> {
+  async #recall(shown: readonly Row[]): Promise<Recalled> {
     // The user may be replying to rows that were loaded while the store was still being verified. Reload those, because
     // they have not yet been compared with the record of posts shown earlier.
     if (this.#loaded) await this.#replaceEarlyRows();
-    // A post that arrives during the wait is not among these rows, so the context lists it as shown earlier.
-    const loaded = this.#loaded;
     if (this.#recollection.current.awaitsFirstPost) await this.#waitForFirstPost();
+    const loaded = this.#loaded;
     const { current } = this.#recollection;
+    // A loaded post that has not been shown as a row counts as absent, so that the context still lists it. The user may
+    // have read it in an invitation's preview.
+    const shownHashes = new Set(shown.map(({ hash }) => hash));
     return {
-      ...current.discrepanciesWith(loaded?.rows ?? []),
+      ...current.discrepanciesWith(loaded?.rows.filter(({ hash }) => shownHashes.has(hash)) ?? []),
       awaitsFirstPost: current.awaitsFirstPost,
       lastRead: loaded && (await this.#lastReadAbove(loaded)),
     };

@@ -93,7 +93,7 @@ const LEFT_OUT = "May answer a message that is not in this excerpt.";
 function markText(mark: MarkReason, author: string, number: number): string {
   switch (mark.kind) {
     case "other-posts":
-      return `Earlier messages changed after the author was shown them, or there were too many to record. ${OWN_WORD} Ask ${author} what they were replying to.`;
+      return `Earlier messages changed after the author was shown them, or there were too many to record, or one was only a preview. ${OWN_WORD} Ask ${author} what they were replying to.`;
     case "missing":
       return `Written after a message that does not appear above it in this file, and that may have been replaced or withdrawn. ${OWN_WORD} Ask ${author} what they were replying to.`;
     case "crossed": {

@@ -47,8 +47,8 @@ export interface PostContext {
    */
   readonly meanwhile?: readonly string[];
   /**
-   * Set instead of `announced` and `meanwhile` if uncertified posts changed after they were shown, or if there are too
-   * many to list. A view's `send` fills this in.
+   * Set instead of `announced` and `meanwhile` if uncertified posts changed after they were shown, or cannot be
+   * listed because there are too many or only an invitation has previewed them. A view's `send` fills this in.
    */
   readonly otherPosts?: true;
   /** The `hash` of the post that this post replies to. */

@@ -27,10 +27,7 @@ export type PostMark = MarkReason & {
  * @inline
  */
 export type MarkReason =
-  /**
-   * Uncertified posts changed after they were shown to this post's author, or there were more of them than the post can
-   * list as seen.
-   */
+  /** Uncertified posts changed after they were shown to this post's author, or could not be listed as seen. */
   | { readonly kind: "other-posts" }
   /**
    * The author was shown a post that is missing from the conversation, such as an offer that was later replaced or

@@ -75,7 +75,10 @@ export class DraftSync {
     };
   }
 
-  /** Saves any unsaved change as a pending send, which a provider that unmounts too waits for before it closes. */
+  /**
+   * Saves any unsaved change and tracks the write as a pending send, so that `Endpoint.close` waits for it if the
+   * provider is also unmounting.
+   */
   #saveBeforeClosing({ pendingSends, log }: Endpoint): void {
     if (this.isSaved) return;
     this.saveNow();
