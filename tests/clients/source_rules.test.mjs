@@ -54,6 +54,8 @@ const filesAboveWith = (pattern) => [
 
 test("every sender above the endpoint lists its work in `PendingSends`, so `settled` and a sign-out overlook none", () => {
   const senders = ["web-client/ts/agents/reply.ts", "web-client/ts/conversations/send_post.ts"];
-  for (const call of [/endpoint\.(send|sendOnce)\(/, /pendingSends\.prepare\(/])
-    assert.deepEqual(filesAboveWith(call).sort(), senders);
+  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/).sort(), senders);
+  // A draft sends nothing, but `close` must wait for its last save.
+  const draft = "web-client/ts/react/chat/composer/draft_sync.ts";
+  assert.deepEqual(filesAboveWith(/pendingSends\.prepare\(/).sort(), [...senders, draft]);
 });
