@@ -3,16 +3,18 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import http from "node:http";
 import path from "node:path";
 import { afterEach, beforeEach, describe, test } from "node:test";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
-import { isServing } from "../../apps/cli/dev/health.mjs";
+import { isServing, whyNotServing } from "../../apps/cli/dev/health.mjs";
 import { backoffMs } from "../../apps/cli/dev/runtime.mjs";
 import { writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { readWranglerFile } from "../../apps/cli/tools/wrangler_file.mjs";
 import { connect } from "../support/clients.mjs";
 import { Deployment, childrenOf, temporaryFolder } from "../support/deployment.mjs";
+import { listen } from "../support/listen.mjs";
 import { Child } from "../support/machine.mjs";
 import { root } from "../support/project.mjs";
 import { finished, ready } from "../support/release.mjs";
@@ -192,4 +194,16 @@ describe("workerd's configuration", () => {
       assert.throws(() => read(WRANGLER_FILE.replace(part, replacement)), key);
     }
   });
+});
+
+test("a backend that recovers just after its last health check counts as serving", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"] });
+  let hasRecovered = false;
+  const backend = http.createServer(({ url }, response) => {
+    hasRecovered ||= !url.endsWith("/Check");
+    t.mock.timers.tick(60_000);
+    response.end(Buffer.of(0, 0, 0, 0, 2, 8, hasRecovered ? 1 : 2));
+  });
+  t.after(() => backend.close());
+  assert.equal(await whyNotServing(await listen(backend), t.signal), undefined);
 });

@@ -64,7 +64,8 @@ export async function whyNotServing(origin, signal, token) {
     const { status, message } = await call(origin + path, signal, token);
     if (message !== undefined && status !== UNAUTHENTICATED) return message;
   }
-  return "its health check is failing";
+  // These calls also succeed if the backend has recovered since the last health check.
+  return (await isServing(origin, signal)) ? undefined : "its health check is failing";
 }
 
 /**
