@@ -7,6 +7,7 @@ import http from "node:http";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { addClient } from "../../apps/cli/tools/assemble.mjs";
+import { unpack } from "../../apps/cli/tools/unpack.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { listen } from "./listen.mjs";
 
@@ -33,15 +34,6 @@ export const PYTHON = path.join(root, "target/python/bin/python");
 /** The oldest Node and TypeScript compiler that the package supports. */
 export const OLDEST_NODE = path.join(root, "tests/oldest/node_modules/node/bin/node");
 export const OLDEST_TSC = path.join(root, "tests/oldest/node_modules/typescript/bin/tsc");
-
-/**
- * Puts the files of a packed package into `folder`, as npm would, in a small part of its time.
- * @param {string} archive @param {string} folder
- */
-export function unpack(archive, folder) {
-  fs.mkdirSync(folder, { recursive: true });
-  execFileSync("tar", ["-xzf", archive, "--strip-components=1"], { cwd: folder });
-}
 
 /**
  * Creates a project with the client and `files` (path to content). `remove()` deletes it.

@@ -8,12 +8,13 @@ import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { manifest } from "../../apps/cli/shared/package.mjs";
+import { unpack } from "../../apps/cli/tools/unpack.mjs";
 import "./cloudflare_limits/miniflare.mjs";
 import { Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { withLocalArchives } from "./local_archives.mjs";
 import { Child } from "./machine.mjs";
-import { root, unpack } from "./project.mjs";
+import { root } from "./project.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 export const RELEASE = path.join(root, "target/packages-test");

@@ -3,7 +3,6 @@
 // The subcommand runs from a temporary installation of the package, so it needs no special cases for a checkout and
 // always uses the latest build. This file must load before `npm install` has run.
 
-import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
@@ -13,6 +12,7 @@ import { scratchFolder } from "../shared/files.mjs";
 import { PACKAGE } from "../shared/package.mjs";
 import { GATEWAY_PACKAGE } from "../shared/programs.mjs";
 import { inCheckout } from "./checkout.mjs";
+import { unpack } from "./unpack.mjs";
 
 const RELEASE = "target/packages";
 
@@ -43,11 +43,8 @@ const FROM_RELEASE = {
   remedy: "cargo xtask release",
   async install() {
     const modules = temporaryModules();
-    for (const name of ["conclave", GATEWAY_PACKAGE]) {
-      const cwd = path.join(modules, name);
-      fs.mkdirSync(cwd, { recursive: true });
-      execFileSync("tar", ["-xzf", inCheckout(RELEASE, archiveName(name)), "--strip-components=1"], { cwd });
-    }
+    for (const name of ["conclave", GATEWAY_PACKAGE])
+      unpack(inCheckout(RELEASE, archiveName(name)), path.join(modules, name));
     return path.join(modules, "conclave");
   },
 };
