@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isLossless, parseMarkdown } from "../../apps/cli/init/templates/assistant/src/markdown_tokens.ts";
+import { punctuatedUrls } from "../support/punctuated_urls.mjs";
 
 /** Also checks that the drawn tokens still form a tree. */
 function linksOf(/** @type {string} */ text) {
@@ -14,16 +15,8 @@ function linksOf(/** @type {string} */ text) {
 }
 
 test("sentence punctuation after a URL is not part of its link, but stays inside one", () => {
-  for (const url of [
-    "https://example.org/offer",
-    "https://example.org:8443",
-    "https://example.org/wiki/Help:Links(web)",
-    "https://example.org/a;b,c!d?t=10:30&id=abc-",
-    "https://example.org/?token=YQ==",
-  ])
-    for (const end of [":", ".", ",", ";", "!", "?", "::", ":.", ".:", ".,", "...", "?!", "!?", ":)", ";)", ':"'])
-      for (const text of [`Source ${url}${end} page 2`, `${url}${end}`, `_See ${url}${end}_`, `**${url}${end}** Two`])
-        assert.deepEqual(linksOf(text), [url], text);
+  for (const { text, url } of punctuatedUrls("https://example.org/wiki/Help:Links(web)"))
+    assert.deepEqual(linksOf(text), [url], text);
 });
 
 test("a link ends before the marks that close its emphasis", () => {

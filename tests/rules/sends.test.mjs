@@ -26,7 +26,8 @@ async function authorWithView(identity = identityOf("author")) {
     const { certified, unfinished } = engine.storedAt(reader.address);
     return certified + unfinished.size;
   };
-  return { world, engine, process, view, storedPosts };
+  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  return { world, engine, process, view, storedPosts, done };
 }
 
 const outcomeOf = (sending) =>
@@ -59,8 +60,7 @@ test("a cancelled send is either rejected or stored, and never both", async (t) 
 });
 
 test("a view neither uploads nor stores a reply to a waiting invitation until it is accepted", async (t) => {
-  const { world, process } = await authorWithView();
-  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const { world, process, done } = await authorWithView();
   const { endpoint } = new Process(new Engine(world, identityOf("cautious"), { admitsAll: false }));
   await done(conversation(process.endpoint, endpoint.address).send("5 million"));
   const attach = t.mock.method(endpoint, "attach", async () => ({ type: "text", text: "a file" }));
@@ -78,8 +78,7 @@ test("a view neither uploads nor stores a reply to a waiting invitation until it
  * offer's hash.
  */
 async function replyToPreview(beforeAccepting) {
-  const { world, process } = await authorWithView();
-  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const { world, process, done } = await authorWithView();
   const engine = new Engine(world, identityOf("hasty"), { admitsAll: false });
   const { endpoint } = new Process(engine);
   const inviter = conversation(process.endpoint, endpoint.address);

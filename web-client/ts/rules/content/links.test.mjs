@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { punctuatedUrls } from "../../../../tests/support/punctuated_urls.mjs";
 import { textBlocks } from "./blocks.ts";
 import { markHidden } from "./hidden.ts";
 import { linkedBlocks, LINKS_MAX } from "./links.ts";
@@ -29,16 +30,8 @@ test("a URL is a link, without the punctuation around it", () => {
 });
 
 test("sentence punctuation after a URL is not part of its link, but stays inside one", () => {
-  for (const url of [
-    "https://example.org/offer",
-    "https://example.org:8443",
-    "https://example.org/wiki/Help:Links_(web)",
-    "https://example.org/a;b,c!d?t=10:30&id=abc-",
-    "https://example.org/?token=YQ==",
-  ])
-    for (const end of [":", ".", ",", ";", "!", "?", "::", ":.", ".:", ".,", "...", "?!", "!?", ":)", ";)", ':"'])
-      for (const text of [`Source ${url}${end} page 2`, `${url}${end}`, `_See ${url}${end}_`, `**${url}${end}** Two`])
-        assert.deepEqual(linksOf(text), [url], text);
+  for (const { text, url } of punctuatedUrls("https://example.org/wiki/Help:Links_(web)"))
+    assert.deepEqual(linksOf(text), [url], text);
 });
 
 test("a link ends before the marks that close its emphasis or its code span", () => {

@@ -1,0 +1,22 @@
+// URLs that are followed by sentence punctuation, for the chat's links and for those in the assistant's Markdown.
+
+const URLS = [
+  "https://example.org/offer",
+  "https://example.org:8443",
+  "https://example.org/a;b,c!d?t=10:30&id=abc-",
+  "https://example.org/?token=YQ==",
+];
+
+const ENDINGS = [":", ".", ",", ";", "!", "?", "::", ":.", ".:", ".,", "...", "?!", "!?", ":)", ";)", ':"'];
+
+/**
+ * Yields texts that each contain one URL followed by punctuation, together with that URL. `extraUrl` is used in
+ * addition to the common URLs.
+ * @param {string} extraUrl
+ */
+export function* punctuatedUrls(extraUrl) {
+  for (const url of [...URLS, extraUrl])
+    for (const end of ENDINGS)
+      for (const text of [`Source ${url}${end} page 2`, `${url}${end}`, `_See ${url}${end}_`, `**${url}${end}** Two`])
+        yield { text, url };
+}
