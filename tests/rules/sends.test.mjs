@@ -82,7 +82,8 @@ async function replyToPreview(beforeAccepting) {
   const engine = new Engine(world, identityOf("hasty"), { admitsAll: false });
   const { endpoint } = new Process(engine);
   const inviter = conversation(process.endpoint, endpoint.address);
-  await done(inviter.send("5 million"));
+  const offer = await done(inviter.send("5 million"));
+  await done(inviter.send("plus a fee"));
   const view = conversation(endpoint, process.endpoint.address);
   const unsubscribe = await done(view.subscribe(() => undefined));
   assert.equal(view.get().invitation.preview, "5 million");
@@ -96,10 +97,10 @@ async function replyToPreview(beforeAccepting) {
   await done(reply());
   const replies = (await done(view.load())).rows.filter(({ mine }) => mine);
   const contexts = replies.map(({ content }) => readContent(content).context);
-  return { contexts, offer: (await done(inviter.load())).rows[0].hash };
+  return { contexts, offer: offer.hash };
 }
 
-test("a reply that is sent right after accepting waits for the previewed post, and lists it", async () => {
+test("a reply that is sent right after accepting waits for the previewed post, and lists only that one", async () => {
   const { contexts, offer } = await replyToPreview();
   const listed = contexts.map(({ announced = [], meanwhile = [] }) => [...announced, ...meanwhile]);
   assert.deepEqual(listed, [[offer], [offer]]);

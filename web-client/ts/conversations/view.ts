@@ -288,11 +288,13 @@ export class View implements ConversationView {
     if (this.#recollection.current.awaitsFirstPost) await this.#waitForFirstPost();
     const loaded = this.#loaded;
     const { current } = this.#recollection;
-    // A loaded post that has not been shown as a row counts as absent, so that the context still lists it. The user may
-    // have read it in an invitation's preview.
-    const shownHashes = new Set(shown.map(({ hash }) => hash));
+    const rows = loaded?.rows ?? [];
+    // The user may have read the other members' first post in an invitation's preview. If it has not been shown as a
+    // row yet, it counts as absent, so that the context still lists it.
+    const first = loaded?.hasOlder ? undefined : rows.find(({ mine }) => !mine);
+    const isFirstShown = shown.some(({ hash }) => hash === first?.hash);
     return {
-      ...current.discrepanciesWith(loaded?.rows.filter(({ hash }) => shownHashes.has(hash)) ?? []),
+      ...current.discrepanciesWith(isFirstShown ? rows : rows.filter((row) => row !== first)),
       awaitsFirstPost: current.awaitsFirstPost,
       lastRead: loaded && (await this.#lastReadAbove(loaded)),
     };
