@@ -152,6 +152,15 @@ describe("a proposal", () => {
     assert.deepEqual(await ordersOf(cem), []);
   });
 
+  test("a Yes that was certified before its proposal is rejected at once", async (t) => {
+    await using dev = await deviceOf("dev");
+    const proposal = await say(dev, "order tea");
+    await call("setOvertaken", true);
+    t.after(() => call("setOvertaken", false));
+    assert.match((await say(dev, "Yes", proposal)).text, /^Your answer was recorded before my question/);
+    assert.deepEqual(await ordersOf(dev), []);
+  });
+
   test("a question on one device stays open when the user gets another one on a second device", async () => {
     await using laptop = await deviceOf("eva");
     await using phone = await deviceOf("eva");
@@ -327,11 +336,15 @@ describe("a failure", () => {
     assert.deepEqual(await statusesOf(lea), ["unknown", "done"]);
   });
 
-  test("an API that hangs is abandoned, and the chat works meanwhile", async () => {
+  test("an API that hangs is abandoned, and the chat works while the order's timer runs", async (t) => {
     await using max = await deviceOf("max");
+    await call("hold", "onTimer");
+    t.after(() => call("release"));
     const { purchase, yes } = await approveRefund(max, undefined);
-    await until("the call", () => purchase.attempts === 1);
+    await call("whenHeld");
     await assertChatWorks(max);
+    await call("release");
+    await until("the call", () => purchase.attempts === 1);
     assert.deepEqual(await statusesOf(max), ["running"]);
     purchase.status = 200;
     await replyTo(max, yes, /taking longer/);

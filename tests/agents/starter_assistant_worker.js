@@ -19,21 +19,37 @@ export class ConclaveRegistry extends RealRegistry {
 export class Assistant extends RealAssistant {
   #repeats = false;
   #gate;
-  #isLate = false;
+  /** The methods that replace the endpoint's own in `use`. */
+  #overrides = {};
 
   /** While it is set, the agent finds that each post arrived long ago. */
   setLate(isLate) {
-    this.#isLate = isLate;
+    this.#overrides.receivedAt = isLate ? async () => [1] : undefined;
+  }
+
+  /** While it is set, the agent finds that its own posts were certified after the replies to them. */
+  setOvertaken(isOvertaken) {
+    const proof = async (endpoint, ...args) => {
+      const post = await endpoint.proof(...args);
+      return post.author === endpoint.address ? { ...post, position: post.position + 2 } : post;
+    };
+    this.#overrides.proof = isOvertaken ? proof : undefined;
   }
 
   use(action) {
-    const get = (endpoint, key) => (key === "receivedAt" ? async () => [1] : endpoint[key]);
-    return super.use((endpoint) => action(this.#isLate ? new Proxy(endpoint, { get }) : endpoint));
+    const get = (endpoint, key) => this.#overrides[key]?.bind(undefined, endpoint) ?? endpoint[key];
+    return super.use((endpoint) => action(new Proxy(endpoint, { get })));
   }
 
-  /** The next message passes the library's checks, and then waits for `release`. */
-  hold() {
-    this.#gate = { reached: Promise.withResolvers(), opened: Promise.withResolvers() };
+  /** The next call of `handler` passes the library's checks, and then waits for `release`. */
+  hold(handler = "onMessage") {
+    this.#gate = { handler, reached: Promise.withResolvers(), opened: Promise.withResolvers() };
+  }
+
+  async #passGate(handler) {
+    if (this.#gate?.handler !== handler) return;
+    this.#gate.reached.resolve();
+    await this.#gate.opened.promise;
   }
 
   whenHeld() {
@@ -52,11 +68,15 @@ export class Assistant extends RealAssistant {
   }
 
   async onMessage(message, context) {
-    this.#gate?.reached.resolve();
-    await this.#gate?.opened.promise;
+    await this.#passGate("onMessage");
     if (this.#repeats) await super.onMessage(message, context);
     this.#repeats = false;
     return super.onMessage(message, context);
+  }
+
+  async onTimer(name, context) {
+    await this.#passGate("onTimer");
+    return super.onTimer(name, context);
   }
 
   hasCertified(address, hash) {

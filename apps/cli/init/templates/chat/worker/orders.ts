@@ -78,6 +78,8 @@ export class Orders {
     // There is no `await` before the timer is set, so these writes are committed atomically.
     this.#proposals.close(user, answer);
     if (!isYes) return "All right, I will not do it.";
+    // With four or more members, a reply can be certified before its question. Its receipt would have a warning.
+    if (position < open.position) return `Your answer was recorded before my question. ${ASK_AGAIN}`;
     if (position - open.position > DISTANCE_MAX) return `Too much has been said since that question. ${ASK_AGAIN}`;
     if (this.#store.countPending(user) >= PENDING_MAX)
       return `You already have ${PENDING_MAX} orders in progress, so I have done nothing. Ask again when one has finished.`;
