@@ -154,6 +154,13 @@ test("an excerpt contains only the requested posts, and verifies only with the `
   assert.partialDeepStrictEqual(await verify(file, key), { verified: false, line: 1, problem: "out-of-order" });
 });
 
+test("an excerpt that starts at the first post is still reported as an excerpt", async () => {
+  const { file } = await alice.excerpt(GROUP, { from: 0, to: 0 });
+  const { result, advice } = await checkExport(file, { key });
+  assert.partialDeepStrictEqual(result, { isExcerpt: true, fromFirstPost: true });
+  assert.match(advice[0], /left out/);
+});
+
 test("an excerpt fails for an invalid range, and without the Registry's timestamp", async (t) => {
   for (const range of [undefined, { from: 0 }, { from: 1, to: 0 }, { from: -1, to: 0 }, { from: 0, to: 0.5 }])
     await assert.rejects(alice.excerpt(GROUP, range), { code: "invalid-options" });

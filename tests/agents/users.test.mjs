@@ -467,6 +467,19 @@ test("an export names the user, and its report gives the device's date of regist
   assert.equal(findings.find(({ topic }) => topic === "devices").support, "none");
 });
 
+test("an excerpt fails if the Registry cannot name one of its users", async () => {
+  const network = intercepted();
+  await using shop = await program("uwes-shop", { fetch: network.fetch });
+  await using uwe = await device("uwe@example.org", "laptop");
+  await uwe.send(shop.address, "Yes");
+  await until("the post", async () => (await shop.conversations())[0]?.posts === 1);
+  const excerpt = () => shop.excerpt(uwe.address, { from: 0, to: 0 });
+  network.answer = (url) => (url.endsWith("/LookupUser") ? new Response(null, { status: 503 }) : undefined);
+  await assert.rejects(excerpt(), { code: "unavailable", retryable: true, message: /did not identify the user/ });
+  network.answer = () => undefined;
+  assert.match(await (await excerpt()).file.text(), /"users":\["uwe@example\.org"\]/);
+});
+
 test("two logins get a green export, whose summary says that the same people may have other devices", async () => {
   await using ann = await device("ann@example.org", "seller");
   await using laptop = await device("ben@example.org", "laptop");

@@ -142,8 +142,8 @@ describe("the assistant template", () => {
     }
   });
 
-  test("a newer card takes the buttons from an older one, and its Yes places the order", async () => {
-    const old = await propose("a pizza");
+  test("a card's terms are plain text, a newer card takes its buttons, and a Yes places the order", async () => {
+    const old = await propose("a *big* pizza");
     const latest = await propose("a salad");
     await old.getByText("Replaced by a newer question").waitFor();
     assert.equal(await old.getByRole("button").count(), 0);
