@@ -163,9 +163,9 @@ describe("the operator's commands", () => {
   });
 });
 
-test("xtask starts the command line, whose help and docs list every command", () => {
-  const xtask = path.join(root, "target/debug/xtask");
-  const help = execFileSync(xtask, ["operate", "--help"], { encoding: "utf8" });
+test("the help and the guide list every command", () => {
+  const command = path.join(root, "apps/cli/conclave.mjs");
+  const help = execFileSync(process.execPath, [command, "operate", "--help"], { encoding: "utf8" });
   const docs = fs.readFileSync(path.join(root, "docs/operations.md"), "utf8");
   for (const name of Object.keys(COMMANDS))
     assert.ok(help.includes(`\n  ${name} `) && docs.includes(`\`${name}`), name);

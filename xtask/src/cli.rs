@@ -1,6 +1,6 @@
 //! Defines the command line and its help text. `run` dispatches each command to its module.
 
-use std::{ffi::OsString, fmt, os::unix::process::CommandExt as _, path::PathBuf, process::ExitCode};
+use std::{fmt, path::PathBuf, process::ExitCode};
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
@@ -67,17 +67,6 @@ pub(crate) enum Command {
     Audit,
     /// List the installed tools, and how to get a missing one.
     Doctor,
-    /// Inspect, repair, back up and restore a running deployment. `--help` lists its commands.
-    Operate(OperateArguments),
-}
-
-/// `cargo xtask operate`
-#[derive(Args, Debug)]
-#[command(disable_help_flag = true)]
-pub(crate) struct OperateArguments {
-    /// Passed on to `conclave operate`.
-    #[arg(allow_hyphen_values = true)]
-    words: Vec<OsString>,
 }
 
 /// `cargo xtask dev`
@@ -386,14 +375,6 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
         Command::Doctor => {
             doctor::run(&workspace);
             true
-        }
-        Command::Operate(arguments) => {
-            // Node replaces this process, so that it owns the terminal for its questions and for Ctrl-C.
-            let mut node = Tools::ready(&workspace)?.node();
-            node.current_dir(std::env::current_dir()?)
-                .arg(workspace.path("apps/cli/conclave.mjs"))
-                .arg("operate");
-            return Err(node.args(arguments.words).exec().into());
         }
     };
     Ok(if has_passed {
