@@ -60,6 +60,15 @@ const SOURCES = new Map([
 ]);
 
 /**
+ * The default options of subcommands in a checkout. The user's own come later, and so override them. `FROM_BUILD` has
+ * no gateway, and without `--direct`, `dev` would advise installing one from npm.
+ */
+const DEFAULT_OPTIONS = new Map([
+  ["init", ["--from", inCheckout(RELEASE)]],
+  ["dev", ["--direct"]],
+]);
+
+/**
  * Runs the subcommand `name`, whose entry point is `module`, and resolves with its exit code. If the checkout lacks
  * something that the subcommand needs, prints the command that creates it.
  * @param {string} name @param {string} module @param {string[]} words @param {number} failureStatus
@@ -74,9 +83,7 @@ export async function runInCheckout(name, module, words, failureStatus) {
     return EXIT.usage;
   }
   const { main } = await import(pathToFileURL(path.join(await install(), module)).href);
-  // The user's own `--from` comes later, and so overrides this one.
-  const defaults = name === "init" ? ["--from", inCheckout(RELEASE)] : [];
-  return main(`conclave ${name}`, [...defaults, ...words], failureStatus);
+  return main(`conclave ${name}`, [...(DEFAULT_OPTIONS.get(name) ?? []), ...words], failureStatus);
 }
 
 /** Returns a temporary `node_modules` folder. It is inside the checkout, so that Node finds the dependencies there. */
