@@ -262,12 +262,17 @@ describe("a receipt", () => {
   });
 
   test("a warning about the user's name does not block that user", async () => {
+    await using mary = await deviceOf("mary ann");
+    const { text, request } = await say(mary, "Yes", await say(mary, "order tea"));
+    assert.deepEqual([text, (await reportOn(mary, request)).verdict], ["Done: Order tea", "partial"]);
+  });
+
+  test("the action does not run if the user spoils the receipt by adding a look-alike to a group", async () => {
     await using alice = await deviceOf("alice");
     await using twin = await deviceOf("a1ice");
     const address = `group:${[alice.name, twin.name, "assistant"].sort().join()}`;
     const proposal = await replyTo(alice, await alice.send(address, "order tea"), /./, address);
-    const { text, request } = await say(alice, "Yes", proposal);
-    assert.deepEqual([text, (await reportOn(alice, request)).verdict], ["Done: Order tea", "partial"]);
+    assert.match((await say(alice, "Yes", proposal)).text, /^Cancelled: .*names in this group.*another conversation/s);
   });
 });
 

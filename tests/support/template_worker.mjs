@@ -25,6 +25,9 @@ export function templateWorker(layers, shopUrl) {
   fs.rmSync(path.join(folder, "tsconfig.json"));
   const actions = path.join(folder, "actions.ts");
   fs.writeFileSync(actions, withRefund(fs.readFileSync(actions, "utf8"), shopUrl));
+  // A real login can return an id with a space, which gets a warning in a report.
+  const login = path.join(folder, "login.ts");
+  fs.writeFileSync(login, fs.readFileSync(login, "utf8").replace("EMAIL = /^[", "$& "));
   const entry = path.join(folder, "entry.js");
   const source = read("tests/agents/starter_assistant_worker.js");
   fs.writeFileSync(entry, source.replaceAll("../../apps/cli/init/templates/chat/worker/", "./"));

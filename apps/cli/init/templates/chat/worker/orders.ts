@@ -25,8 +25,13 @@ const TIMER_PREFIX = "order:";
 const NOT_OPEN =
   "That question is not open to you, so I have done nothing. You have one day to answer your latest question, and can answer it only once.";
 const ASK_AGAIN = "I have done nothing. Please ask again.";
-const INACTIVE_MEMBER =
-  "A device in this conversation is retired or suspended, so I have done nothing. Please ask again in another conversation.";
+const ASK_ELSEWHERE = "I have done nothing. Please ask again in another conversation.";
+
+/** The explanations of the warnings that every later receipt from the same conversation would have too. */
+const LASTING_WARNINGS: Record<string, string> = {
+  "inactive-signer": "A device in this conversation is retired or suspended.",
+  "unclear-member": "The names in this group could be mistaken for others.",
+};
 
 /** The protected methods of the agent that this file needs. */
 interface Agent {
@@ -154,7 +159,8 @@ export class Orders {
     const { file, warnings } = receipt;
     if (warnings.length === 0) return this.#store.start(order.id, file);
     console.warn(`Cancelled the order ${order.id}, because its receipt has these warnings: ${warnings.join(", ")}`);
-    if (warnings.includes("inactive-signer")) this.#store.finish(order.id, "cancelled", INACTIVE_MEMBER);
+    const lasting = warnings.map((warning) => LASTING_WARNINGS[warning]).find(Boolean);
+    if (lasting) this.#store.finish(order.id, "cancelled", `${lasting} ${ASK_ELSEWHERE}`);
     else this.#giveUp(order, "The receipt had a warning, so it would not prove your approval.");
   }
 

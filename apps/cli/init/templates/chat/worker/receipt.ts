@@ -30,9 +30,13 @@ export async function createReceipt(endpoint: Endpoint, order: Order, signal: Ab
   return { file: await file.arrayBuffer(), warnings: file.size > BYTES_MAX ? ["too-large"] : warningsOf(report) };
 }
 
-/** Returns the kinds of warnings in a report. One about a name is ignored, because it would block that user forever. */
-function warningsOf({ verdict, findings }: Report): string[] {
+/**
+ * Returns the kinds of warnings in a report. In a direct conversation, one about the user's name is ignored, because it
+ * would block that user forever. In a group it counts, because the user could have added a look-alike on purpose.
+ */
+function warningsOf({ verdict, findings, result }: Report): string[] {
   if (verdict === "failed") return [verdict];
+  const ignored = result?.members.length === 2 ? "unclear-member" : undefined;
   const doubts = findings.flatMap((finding) => (finding.support === "full" ? [] : finding.doubts));
-  return doubts.filter((doubt) => severityOf([doubt]) === "warning" && doubt !== "unclear-member");
+  return doubts.filter((doubt) => severityOf([doubt]) === "warning" && doubt !== ignored);
 }
