@@ -31,11 +31,11 @@ Secrets are read from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE
 
 Exit status:
   0  success
-  ${EXIT.failure}  failure; verify: the file is invalid, or an attached file does not match
+  ${EXIT.failure}  failure; verify: the file is invalid or cannot be checked, or an attached file does not match
   ${EXIT.timeout}  timed out (after send, the post is stored: run "wait" to finish delivering it)
   ${EXIT_BY_VERDICT.intact}  verify: the file is intact, but there was no key to check it against
   ${EXIT_BY_VERDICT.partial}  verify: the report contains warnings
-  ${EXIT_BY_VERDICT["open-ended"]}  verify: the file is genuine, but a member has not confirmed where it ends
+  ${EXIT_BY_VERDICT["open-ended"]}  verify: the file is genuine, but is an excerpt, or a member has not confirmed where it ends
   ${EXIT.verifyFailure}  verify: the command failed, which says nothing about the file`;
 
 /**
@@ -382,7 +382,7 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
 
   program
     .command("invitations")
-    .description("list conversations that strangers want to start")
+    .description("list conversations that strangers want to start; before you reply, accept one and run wait")
     .action(
       withAgent(async (endpoint) => {
         const invitations = await operations.invitations(endpoint);

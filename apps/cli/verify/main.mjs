@@ -22,7 +22,7 @@ const command = defineCommand(
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },
     details:
-      "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed where it ends, 5 if the report\nhas warnings, 4 if no --key was given, and 1 if the export is invalid or uncheckable, or an attached file does not match.\nAny other status, such as 7, means that the command failed, and says nothing about the file.\nNotes on messages do not affect the exit status, so read the messages that matter to you.",
+      "Exits with 0 if the file is genuine and complete, 6 if it is an excerpt, such as a receipt, or a member has not\nconfirmed where it ends, 5 if the report has warnings, 4 if no --key was given, and 1 if the export is invalid or\nuncheckable, or an attached file does not match.\nAny other status, such as 7, means that the command failed, and says nothing about the file.\nNotes on messages do not affect the exit status, so read the messages that matter to you.",
   },
   async (options, file, attached) => {
     // If `--key` looks like a key or fingerprint, never treat it as a file name, because a forger could send a file
