@@ -52,7 +52,8 @@ function asFailure(error) {
 
 /** Opens a file as a blob with a `name` property, which the report uses as its label. */
 async function openFile(/** @type {string} */ file) {
-  if (!fs.existsSync(file) || !fs.statSync(file).isFile()) throw new Failure(`file not found: ${file}`);
+  if (!fs.existsSync(file)) throw new Failure(`file not found: ${file}`);
+  if (!fs.statSync(file).isFile()) throw new Failure(`not a regular file: ${file}`);
   return Object.assign(await fs.openAsBlob(file), { name: path.basename(file) });
 }
 
