@@ -1,7 +1,6 @@
 // Tests the operator's command line against a deployment. `backup.test.mjs` tests backup and restore.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -163,9 +162,9 @@ describe("the operator's commands", () => {
   });
 });
 
-test("the help and the guide list every command", () => {
-  const command = path.join(root, "apps/cli/conclave.mjs");
-  const help = execFileSync(process.execPath, [command, "operate", "--help"], { encoding: "utf8" });
+test("the help and the guide list every command", async () => {
+  const { code, stdout: help, stderr } = await runOperator("", ["--help"]);
+  assert.equal(code, 0, stderr);
   const docs = fs.readFileSync(path.join(root, "docs/operations.md"), "utf8");
   for (const name of Object.keys(COMMANDS))
     assert.ok(help.includes(`\n  ${name} `) && docs.includes(`\`${name}`), name);
