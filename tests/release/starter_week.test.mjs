@@ -111,10 +111,12 @@ class Device {
     return outcome.filter({ hasText: reason }).or(deferring).first().waitFor();
   }
 
-  /** What the open chat shows at one moment. */
+  /** What the open chat shows at one moment, except for an invitation, which names its sender but explains no wait. */
   look() {
     return this.page.evaluate(() => ({
-      notices: document.querySelector(".conclave-notices")?.innerText ?? "",
+      notices: [...document.querySelectorAll(".conclave-notice:not([data-kind=invitation])")]
+        .map(({ innerText }) => innerText)
+        .join("\n"),
       outcomes: [...document.querySelectorAll(".conclave-post:not([data-status=certified]) .conclave-outcome")].map(
         ({ innerText }) => innerText,
       ),
