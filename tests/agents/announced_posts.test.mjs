@@ -86,7 +86,7 @@ class Page {
 
 const GREEN = { verdict: "verified", report: [], view: [] };
 const noted = (...kinds) => ({ verdict: "verified", report: kinds, view: kinds });
-const warned = (...kinds) => ({ verdict: "partial", report: kinds, view: kinds });
+const warned = (...kinds) => ({ verdict: "has-warnings", report: kinds, view: kinds });
 
 let meetings = 0;
 

@@ -52,7 +52,7 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
   machine.project.write("key.json", JSON.stringify(key));
   assert.partialDeepStrictEqual(await machine.command("", "verify", "bob.jsonl", "--key", "key.json"), {
     exit: 5,
-    verdict: "partial",
+    verdict: "has-warnings",
     posts: 2,
     findings: [{ topic: "wording", support: "partial" }],
   });

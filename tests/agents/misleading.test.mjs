@@ -274,5 +274,8 @@ test("hidden text is marked alike for a model, a program, a terminal and the rep
   await serving.kill("SIGTERM");
 
   const report = await check(await exported(mallory, bob.address));
-  assert.deepEqual([report.verdict, weak(report), report.messages[0].parts[0].text], ["partial", ["wording"], marked]);
+  assert.deepEqual(
+    [report.verdict, weak(report), report.messages[0].parts[0].text],
+    ["has-warnings", ["wording"], marked],
+  );
 });

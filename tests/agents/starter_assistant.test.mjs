@@ -264,7 +264,7 @@ describe("a receipt", () => {
   test("a warning about the user's name does not block that user", async () => {
     await using mary = await deviceOf("mary ann");
     const { text, request } = await say(mary, "Yes", await say(mary, "order tea"));
-    assert.deepEqual([text, (await reportOn(mary, request)).verdict], ["Done: Order tea", "partial"]);
+    assert.deepEqual([text, (await reportOn(mary, request)).verdict], ["Done: Order tea", "has-warnings"]);
   });
 
   test("the action does not run if the user spoils the receipt by adding a look-alike to a group", async () => {

@@ -532,7 +532,7 @@ test("no date from after a device's retirement makes its export green, and an ea
   ]) {
     const { verdict, findings, result } = await check(file);
     const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-    assert.deepEqual([verdict, weak], ["partial", ["states"]]);
+    assert.deepEqual([verdict, weak], ["has-warnings", ["states"]]);
     assert.equal(states(result.states)[laptop.address], state);
   }
   assert.equal((await check(signed)).result.problem, "cut");

@@ -191,7 +191,7 @@ describe("the demo's playground", () => {
     assert.match(file, /lights included/);
     assert.doesNotMatch(file, /pay 1,000/);
     const [checker] = await Promise.all([page.context().waitForEvent("page"), follow("Check it")]);
-    await checker.locator('[data-testid="verdict"][data-verdict="intact"]').waitFor();
+    await checker.locator('[data-testid="verdict"][data-verdict="key-unchecked"]').waitFor();
     await checker.getByTestId("post").filter({ hasText: "lights included" }).waitFor();
     await checker.close();
     await page.getByRole("button", { name: "Close" }).click();

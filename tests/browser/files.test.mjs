@@ -164,7 +164,7 @@ describe("files", () => {
     assert.equal(await page.getByTestId("mark").count(), 0);
 
     await page.getByTestId("file").setInputFiles(history);
-    await verdict("intact");
+    await verdict("key-unchecked");
     await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
     await page.keyboard.press("Enter");
     await verdict("verified", "Read the note on message 1");

@@ -82,7 +82,7 @@ describe("the page that checks a history", () => {
     const problems = watch(page, "saved");
     page.on("request", (request) => problems.push(request.url()));
     await press(page, "Conversation");
-    await verdict(page, "intact", "anyone could have made this file");
+    await verdict(page, "key-unchecked", "anyone could have made this file");
     assert.match(await page.getByTestId("completeness").textContent(), /according to all members/);
     assert.match(
       await page.getByTestId("post").nth(1).textContent(),
@@ -100,7 +100,7 @@ describe("the page that checks a history", () => {
   test("nothing is green until the fingerprint matches, and the verdict leads to that step", async () => {
     const page = await open({ viewport: PHONE });
     await press(page, "Conversation");
-    await verdict(page, "intact");
+    await verdict(page, "key-unchecked");
     await assertFirstMessageOnScreen(page);
     assert.equal(await page.locator(".full").count(), 0);
     assert.deepEqual([await boxColour(page), await boxSign(page)], ["yellow", "!"]);
@@ -124,7 +124,7 @@ describe("the page that checks a history", () => {
       dataTransfer.items.add(new File([text], "dropped.jsonl"));
       document.dispatchEvent(new DragEvent("drop", { dataTransfer }));
     }, sample);
-    await verdict(page, "intact");
+    await verdict(page, "key-unchecked");
     await enterKey(page, "1234");
     await page.getByRole("alert").filter({ hasText: "not a fingerprint" }).waitFor();
     await enterKey(page, "0".repeat(32));
@@ -138,7 +138,11 @@ describe("the page that checks a history", () => {
     await choose(page, read("crates/conversation/tests/export/history.jsonl"));
     await verdict(page, "failed", "without a key");
     await enterKey(page, read("crates/conversation/tests/export/registry.json"));
-    await verdict(page, "partial", /no one has confirmed that there are no later messages.*the file has no timestamp/);
+    await verdict(
+      page,
+      "has-warnings",
+      /no one has confirmed that there are no later messages.*the file has no timestamp/,
+    );
     assert.equal(await boxColour(page), "yellow");
     assert.equal((await boxLines(page)).length, 3);
   });
@@ -146,7 +150,7 @@ describe("the page that checks a history", () => {
   test("the findings are folded until the report is printed", async () => {
     const page = await open();
     await press(page, "Conversation");
-    await verdict(page, "intact");
+    await verdict(page, "key-unchecked");
     assert.equal(await page.getByTestId("completeness").isVisible(), false);
     await page.pdf();
     assert.equal(await page.getByTestId("completeness").isVisible(), true);
@@ -158,7 +162,7 @@ describe("the page that checks a history", () => {
     const handOver = (text) =>
       void window.open(`/verify/#${URL.createObjectURL(new Blob([text]))}`, "_blank", "noopener");
     const [page] = await Promise.all([other.context().waitForEvent("page"), other.evaluate(handOver, sample)]);
-    await verdict(page, "intact");
+    await verdict(page, "key-unchecked");
     await page.evaluate(() => void (File.prototype.stream = () => new ReadableStream()));
     await choose(page, sample);
     await page.getByRole("progressbar").waitFor();
@@ -198,7 +202,7 @@ describe("the page that checks a history", () => {
 
     const page = await open();
     await choose(page, await (await mallory.export(bob.address, { confirm: true })).text());
-    await verdict(page, "intact");
+    await verdict(page, "key-unchecked");
     await enterKey(page, await fingerprintOf(await bob.registryKey()));
     await verdict(page, "verified", /Complete as of .*Read the note on message 3 before you rely on that message/);
     assert.equal(await boxColour(page), "green");
@@ -208,13 +212,13 @@ describe("the page that checks a history", () => {
       /Is the office open\?YesNote: Written without seeing message 2\./,
     );
     assert.equal(await colourOf(page.getByTestId("mark"), "color"), "blue");
-    assert.equal(await page.locator(".partial, .warning, .marked").count(), 0);
+    assert.equal(await page.locator(".caution, .warning, .marked").count(), 0);
     assert.doesNotMatch(await page.locator("#messages").textContent(), /conclave|\{/);
     await assertAccessibleInBothThemes(page);
 
     await t.test("without the other member's confirmation, the box is grey and has no tick", async () => {
       await choose(page, await (await mallory.export(bob.address)).text());
-      await verdict(page, "intact");
+      await verdict(page, "key-unchecked");
       await enterKey(page, await fingerprintOf(await bob.registryKey()));
       await verdict(page, "open-ended");
       assert.deepEqual(await boxLines(page), [
@@ -223,7 +227,7 @@ describe("the page that checks a history", () => {
         "Read the note on message 3 before you rely on that message.",
       ]);
       assert.deepEqual([await boxColour(page), await boxSign(page)], ["grey", "?"]);
-      assert.equal(await page.locator(".partial, .warning, .marked").count(), 0);
+      assert.equal(await page.locator(".caution, .warning, .marked").count(), 0);
       await assertAccessibleInBothThemes(page);
     });
   });
@@ -250,7 +254,7 @@ describe("the page that checks a history", () => {
       [bens, anns],
     ]) {
       await page.getByTestId("file").setInputFiles(files);
-      await page.locator(`[data-verdict="${files.includes(stray) ? "wrong-file" : "intact"}"]`).waitFor();
+      await page.locator(`[data-verdict="${files.includes(stray) ? "wrong-file" : "key-unchecked"}"]`).waitFor();
       await compared("longer", /File 2 is longer by 1 message.*anyone could have made both/);
     }
     await enterKey(page, await fingerprintOf(await ann.registryKey()));
@@ -317,7 +321,7 @@ describe("the page that checks a history", () => {
 
     const page = await open({ viewport: { width: 360, height: 740 }, colorScheme: "dark" });
     await choose(page, await (await writer.export(reader.address)).text(), markup);
-    await verdict(page, "intact");
+    await verdict(page, "key-unchecked");
     assert.equal(await page.locator("blockquote p").first().textContent(), `${markup}⟨U+202E⟩001`);
     assert.match(await page.locator(".marked .warning").textContent(), /^Warning: Contains hidden characters/);
     assert.deepEqual([await page.locator("img").count(), await page.getByTestId("post").count()], [0, 50]);

@@ -22,8 +22,8 @@ const [bare, bareKey] = ["history.jsonl", "registry.json"].map((file) =>
 );
 const check = (parts, options) => checkExport(new Blob([parts].flat()), options);
 
-test("a file is only intact until its key is compared, in any of the key's forms", async () => {
-  assert.equal((await check(sample)).verdict, "intact");
+test("a file is key-unchecked until its key is compared, in any of the key's forms", async () => {
+  assert.equal((await check(sample)).verdict, "key-unchecked");
   const formsOf = async (jwk) => [
     jwk,
     JSON.stringify(jwk),
@@ -82,7 +82,7 @@ test("a bare history and a stripped one need a key, and prove neither their end 
   ]) {
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", needsKey: true });
     const { verdict, headline, findings } = await check(parts, { key: trusted });
-    assert.equal(verdict, "partial");
+    assert.equal(verdict, "has-warnings");
     assert.match(headline, /but no one has confirmed that there are no later messages, and the file has no timestamp/);
     assert.deepEqual(
       findings.filter(({ support }) => support === "none").map(({ topic }) => topic),

@@ -176,7 +176,7 @@ describe("a dispute in the deal room", () => {
 
     const file = await (await call(ANN, "GET", "/exports/1")).blob();
     const { verdict, result } = await checkExport(file);
-    assert.deepEqual([verdict, result.posts.length], ["intact", 6]);
+    assert.deepEqual([verdict, result.posts.length], ["key-unchecked", 6]);
   });
 
   test("a person who returns to an earlier browser resumes its conversation", async () => {

@@ -113,10 +113,10 @@ export class StarterApp {
         data: { items: [], files, dragOperationsMask: 1 },
       });
     }
-    await page.locator("[data-verdict=intact]").waitFor();
+    await page.locator("[data-verdict=key-unchecked]").waitFor();
     await page.getByTestId("key").fill(await this.serverKey());
     await control(page, /^Compare$/).click();
-    await page.locator("[data-verdict]:not([data-verdict=intact])").waitFor();
+    await page.locator("[data-verdict]:not([data-verdict=key-unchecked])").waitFor();
     await outsider.setOffline(false);
     return page;
   }

@@ -22,8 +22,8 @@ const TONES: Record<Comparison["kind"], string> = {
   same: "conditional",
   longer: "conditional",
   conflict: "bad",
-  "two-keys": "partial",
-  unrelated: "partial",
+  "two-keys": "caution",
+  unrelated: "caution",
 };
 
 export function comparisonView(both: TwoExports, comparison: Comparison): HTMLElement {

@@ -3,19 +3,19 @@ import { type Finding, markHidden, type Report, type Severity, severityOf, timeT
 import { byId, element } from "../shared/dom.js";
 
 /** The classes of verdict.css, each with the sign that stands for its colour. */
-const SIGNS = { full: "✓", conditional: "✓", open: "?", note: "i", partial: "!", bad: "✕" };
+const SIGNS = { full: "✓", conditional: "✓", open: "?", note: "i", caution: "!", bad: "✕" };
 type Tone = keyof typeof SIGNS;
 
 const VERDICT_TONES: Record<Report["verdict"], Tone> = {
   verified: "full",
   "open-ended": "open",
-  partial: "partial",
-  intact: "partial",
+  "has-warnings": "caution",
+  "key-unchecked": "caution",
   "wrong-file": "bad",
   failed: "bad",
 };
 
-const SEVERITY_TONES: Record<Severity, Tone> = { warning: "partial", "open-end": "open", note: "note" };
+const SEVERITY_TONES: Record<Severity, Tone> = { warning: "caution", "open-end": "open", note: "note" };
 
 const toneOf = (finding: Finding): Tone =>
   finding.support === "full" ? "full" : SEVERITY_TONES[severityOf(finding.doubts)];
@@ -41,8 +41,8 @@ function folded(id: string, title: string, ...contents: (HTMLElement | null)[]):
 const LONG_HEADLINE_LENGTH = 140;
 
 const NEXT_STEPS = {
-  intact: { label: "Compare the fingerprint", id: "key", block: "center" },
-  partial: { label: "Read the warnings", id: "summary", block: "start" },
+  "key-unchecked": { label: "Compare the fingerprint", id: "key", block: "center" },
+  "has-warnings": { label: "Read the warnings", id: "summary", block: "start" },
 } as const;
 
 /** Returns the findings with a warning or a note. The box already covers the server, an open end and an excerpt. */
@@ -57,9 +57,9 @@ const doubtfulFindings = ({ findings }: Report): Finding[] =>
 
 /** Returns a button that scrolls past the messages to the reader's next step, if the verdict asks for one. */
 function nextStepButton({ verdict }: Report): HTMLElement | undefined {
-  if (verdict !== "intact" && verdict !== "partial") return undefined;
+  if (verdict !== "key-unchecked" && verdict !== "has-warnings") return undefined;
   const { label, id, block } = NEXT_STEPS[verdict];
-  const button = element("button", { type: "button", class: verdict === "intact" && "primary" }, label);
+  const button = element("button", { type: "button", class: verdict === "key-unchecked" && "primary" }, label);
   button.addEventListener("click", () => {
     byId(id).focus({ preventScroll: true });
     byId(id).scrollIntoView({ block });
@@ -73,7 +73,7 @@ function nextStepButton({ verdict }: Report): HTMLElement | undefined {
  */
 export function verdictView(file: File, report: Report): HTMLElement {
   const { verdict, headline, advice, caveat, summary } = report;
-  const tone = report.needsKey ? "partial" : VERDICT_TONES[verdict];
+  const tone = report.needsKey ? "caution" : VERDICT_TONES[verdict];
   const button = nextStepButton(report);
   return element(
     "section",
@@ -118,7 +118,7 @@ export function summaryView(report: Report | undefined, notes: readonly string[]
   ];
 }
 
-/** A forger with a server of their own can make an `intact` file. So nothing is green until the fingerprint matches. */
+/** Nothing is green until the fingerprint matches, because a forger with a server can make a `key-unchecked` file. */
 export function findingsView({ findings }: Report): HTMLElement[] {
   const isConditional = findings.some(({ topic, support }) => topic === "server" && support !== "full");
   const rows = findings.map((finding) => {

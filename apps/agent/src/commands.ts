@@ -33,8 +33,8 @@ Exit status:
   0  success
   ${EXIT.failure}  failure; verify: the file is invalid or cannot be checked, or an attached file does not match
   ${EXIT.timeout}  timed out (after send, the post is stored: run "wait" to finish delivering it)
-  ${EXIT_BY_VERDICT.intact}  verify: the file is intact, but there was no key to check it against
-  ${EXIT_BY_VERDICT.partial}  verify: the report contains warnings
+  ${EXIT_BY_VERDICT["key-unchecked"]}  verify: the file may be forged, because there was no key to check it against
+  ${EXIT_BY_VERDICT["has-warnings"]}  verify: the report contains warnings
   ${EXIT_BY_VERDICT["open-ended"]}  verify: the file is genuine, but is an excerpt, or a member has not confirmed where it ends
   ${EXIT.verifyFailure}  verify: the command failed, which says nothing about the file`;
 

@@ -25,8 +25,8 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   verified: 0,
   failed: 1,
   "wrong-file": 1,
-  intact: 4,
-  partial: 5,
+  "key-unchecked": 4,
+  "has-warnings": 5,
   "open-ended": 6,
 };
 

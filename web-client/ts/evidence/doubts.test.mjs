@@ -136,7 +136,7 @@ for (const [name, posts, change, status, advice] of [
 }
 
 test("a file is never green or grey until its server is checked", () => {
-  for (const change of [{}, ANN_SILENT]) assert.equal(report([OFFER, YES], change, false).verdict, "intact");
+  for (const change of [{}, ANN_SILENT]) assert.equal(report([OFFER, YES], change, false).verdict, "key-unchecked");
 });
 
 test("a missing end comes first, whatever else its exporter adds", () => {
@@ -182,7 +182,7 @@ test("the terminal shows every message in order, tells notes from warnings, and 
   assert.match(rest[0], /^Message 1, from ben:.*Warning: The author's device was retired, or their name suspended/s);
   assert.match(rest[1], /^Message 2, from ann:\n {2}\| Yes\n {2}Note: Written without seeing message 1\./);
   assert.match(rest[2], /^Message 3, from ben:.*Warning: Contains look-alike letters/s);
-  assert.equal(rest.at(-1), `Verdict: partial\n${box}`);
+  assert.equal(rest.at(-1), `Verdict: has-warnings\n${box}`);
 });
 
 test("blanks cannot push a member's words to the start of a terminal's line", () => {

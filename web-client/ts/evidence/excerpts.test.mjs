@@ -91,17 +91,22 @@ for (const [name, context, kinds, verdict] of [
   ["had not seen the proposal", { after: hash(1) }, ["crossed"], "open-ended"],
   ["quotes its omitted `after`", { after: hash(1), replyTo: hash(1) }, ["crossed", "left-out"], "open-ended"],
   ["has no context", null, ["no-context"], "open-ended"],
-  ["quotes another omitted post", { after: hash(2), replyTo: hash(1) }, ["stray-reply"], "partial"],
-  ["quotes a replaced post", { after: hash(1), announced: [hash(2)], replyTo: REPLACED }, ["stray-reply"], "partial"],
-  ["had seen a replaced post", { after: hash(1), announced: [REPLACED] }, ["missing"], "partial"],
-  ["was shown a replaced post while typing", { after: hash(2), meanwhile: [REPLACED] }, ["missing"], "partial"],
+  ["quotes another omitted post", { after: hash(2), replyTo: hash(1) }, ["stray-reply"], "has-warnings"],
+  [
+    "quotes a replaced post",
+    { after: hash(1), announced: [hash(2)], replyTo: REPLACED },
+    ["stray-reply"],
+    "has-warnings",
+  ],
+  ["had seen a replaced post", { after: hash(1), announced: [REPLACED] }, ["missing"], "has-warnings"],
+  ["was shown a replaced post while typing", { after: hash(2), meanwhile: [REPLACED] }, ["missing"], "has-warnings"],
   [
     "claims to follow and quote a later post",
     { after: hash(4), replyTo: hash(4) },
     ["missing", "stray-reply"],
-    "partial",
+    "has-warnings",
   ],
-  ["was shown other posts", { after: hash(1), otherPosts: true }, ["other-posts"], "partial"],
+  ["was shown other posts", { after: hash(1), otherPosts: true }, ["other-posts"], "has-warnings"],
 ]) {
   test(`the verdict box of an excerpt keeps its date, and points to a reply that ${name}`, () => {
     const explained = receipt([ANN, context], [SHOP, { after: hash(3) }]);
@@ -133,7 +138,7 @@ test("relabelling a whole export as an excerpt erases no warning", () => {
   const history = historyOf(REQUEST, [SHOP, { after: REPLACED, replyTo: REPLACED }]);
   for (const result of [wholeExportOf(history), excerptOf(history, 0)]) {
     const { verdict, kinds } = report(result);
-    assert.deepEqual([verdict, kinds], ["partial", [[], ["missing", "stray-reply"]]]);
+    assert.deepEqual([verdict, kinds], ["has-warnings", [[], ["missing", "stray-reply"]]]);
   }
 });
 
@@ -148,7 +153,7 @@ test("the verdict box says that a member who signed nothing in an excerpt may ne
 
 test("a post's proof from version 0.7.0, which has no timestamp, is yellow", () => {
   const proof = { ...excerptOf(historyOf(REQUEST, PROPOSAL), 1), existedBefore: undefined, states: [] };
-  assert.equal(report(proof).verdict, "partial");
+  assert.equal(report(proof).verdict, "has-warnings");
 });
 
 /**

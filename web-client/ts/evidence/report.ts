@@ -20,8 +20,8 @@ import type { Explanation } from "./wording.js";
 export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
   /**
    * The Registry's key, obtained from a source that you trust: a JWK, its JSON text, its thumbprint URI or its
-   * fingerprint. If omitted, the key in the file is used, and the best possible verdict is `intact`. A file without a
-   * header requires the full key.
+   * fingerprint. If omitted, the key in the file is used, and the best possible verdict is `key-unchecked`. A file
+   * without a header requires the full key.
    */
   readonly key?: Ed25519Jwk | string | undefined;
   /**
@@ -59,13 +59,13 @@ export interface Report extends Explanation {
    *
    * - `verified` (green): the file is genuine, and every member has confirmed that it is complete.
    * - `open-ended` (grey): the file is genuine, but not every member has confirmed where it ends.
-   * - `partial` (yellow): the signatures are valid, but at least one finding has a warning.
-   * - `intact` (yellow): the file is valid under the key that it contains. Anyone can create such a file, with any
-   *   names.
+   * - `has-warnings` (yellow): the signatures are valid, but at least one finding has a warning.
+   * - `key-unchecked` (yellow): the file is valid under the key that it contains. Anyone can create such a file,
+   *   with any names.
    * - `wrong-file` (red): the file is valid, but one of the supplied `files` is not among its attachments.
    * - `failed` (red): the file is invalid, or could not be checked.
    */
-  readonly verdict: "verified" | "open-ended" | "partial" | "intact" | "wrong-file" | "failed";
+  readonly verdict: "verified" | "open-ended" | "has-warnings" | "key-unchecked" | "wrong-file" | "failed";
   /** Whether the check failed only because neither the file nor the caller supplied the Registry's full key. */
   readonly needsKey: boolean;
   /** The fingerprint of the Registry key in the file's header or, if there is none, of the supplied key. */
@@ -80,12 +80,12 @@ export interface Report extends Explanation {
 const VERDICTS: Readonly<Record<Severity, Report["verdict"]>> = {
   note: "verified",
   "open-end": "open-ended",
-  warning: "partial",
+  warning: "has-warnings",
 };
 
 /** Returns the verdict on a valid file. */
 export function verdictOf(findings: readonly Finding[]): Report["verdict"] {
   const doubts = findings.flatMap(doubtsOf);
   if (doubts.includes("wrong-file")) return "wrong-file";
-  return doubts.includes("unchecked-server") ? "intact" : VERDICTS[severityOf(doubts)];
+  return doubts.includes("unchecked-server") ? "key-unchecked" : VERDICTS[severityOf(doubts)];
 }
