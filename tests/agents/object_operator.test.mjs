@@ -136,7 +136,7 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     await desk("runSql", "CREATE TABLE conclave_older (words)");
     await objects.restart();
     const { code, message, retryable } = await erase({ user: "user:hana" });
-    assert.deepEqual([code, retryable], ["pre-reset", false]);
+    assert.deepEqual([code, retryable], ["schema-too-old", false]);
     assert.match(message, /conclave_older is from version 0\.5\.0 or earlier/);
     assert.deepEqual(await areStored(["a new question"]), [true]);
     await desk("runSql", "DROP TABLE conclave_older");

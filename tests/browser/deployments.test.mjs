@@ -75,7 +75,7 @@ describe("the deployment of a store", () => {
   });
 
   // CONV-G01
-  test("a store of an older layout that is named after the address is refused as pre-reset until it is reset", async () => {
+  test("a store of an older layout that is named after the address is refused as schema-too-old until it is reset", async () => {
     const page = await tab(await suite.browser.newContext());
     const older = recordedStore();
     // That layout did not remember addresses.
@@ -85,8 +85,8 @@ describe("the deployment of a store", () => {
     ];
     await page.evaluate(storesInPage);
     await page.evaluate((content) => window.stores.load(`conclave ${location.origin} veteran`, content), older);
-    assert.equal(await statically(page, "inspect", "veteran"), "pre-reset");
-    assert.equal(await open(page, "veteran"), "ConclaveError pre-reset");
+    assert.equal(await statically(page, "inspect", "veteran"), "schema-too-old");
+    assert.equal(await open(page, "veteran"), "ConclaveError schema-too-old");
     assert.equal(await statically(page, "reset", "veteran"), undefined);
     assert.equal(await open(page, "veteran"), undefined);
     const store = `conclave ${suite.deployment.url} veteran`;

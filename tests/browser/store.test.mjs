@@ -48,7 +48,7 @@ describe("the store in a browser", () => {
     const foreign = { version: 3, stores: { shopping: [[[1], "milk"]] } };
     for (const [content, code] of [
       [newer, "newer-schema"],
-      [older, "pre-reset"],
+      [older, "schema-too-old"],
       [foreign, "incompatible"],
     ]) {
       const opened = await withStore(suite, content);

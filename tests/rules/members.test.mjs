@@ -133,8 +133,8 @@ test("a view names an unregistered agent before any post, but not offline, and n
 test("somebody else's link is refused before any post, and begins no larger group", async () => {
   const { open, done, ben, show } = bensPage();
   const view = await show(`group:${open("laptop", "user:ann").name},${open("bank").name}`);
-  assert.equal(view.get().error?.code, "foreign-group");
-  await done(assert.rejects(view.send("hello"), { code: "foreign-group" }));
+  assert.equal(view.get().error?.code, "user-not-in-group");
+  await done(assert.rejects(view.send("hello"), { code: "user-not-in-group" }));
   assert.deepEqual(await done(ben.conversations()), []);
 });
 

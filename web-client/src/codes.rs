@@ -59,7 +59,7 @@ codes! {
     KeyUsedElsewhere = "key-used-elsewhere",
     Moved = "moved",
     NewerSchema = "newer-schema",
-    PreReset = "pre-reset",
+    SchemaTooOld = "schema-too-old",
     Incompatible = "incompatible",
     OutboxTooOld = "outbox-too-old",
     MigrationFailed = "migration-failed",

@@ -82,7 +82,7 @@ impl From<OpeningRefusal> for StoreFailure {
     fn from(refusal: OpeningRefusal) -> Self {
         let code = match refusal {
             OpeningRefusal::NewerSchema { .. } => Code::NewerSchema,
-            OpeningRefusal::PreReset { .. } => Code::PreReset,
+            OpeningRefusal::SchemaTooOld { .. } => Code::SchemaTooOld,
             OpeningRefusal::Incompatible(_) => Code::Incompatible,
             OpeningRefusal::Evicted(_) | OpeningRefusal::RolledBack => Code::AgentLost,
         };

@@ -43,8 +43,8 @@ export function conversations(endpoint: Endpoint, options: ConversationsOptions 
  *
  * A conversation belongs to its members' devices. If a `group:` address lists another of the current user's devices but
  * not this one, the snapshot's `error` has the code `not-a-member`, and every action that would store something throws
- * that error. If the group consists only of other people, the code is `foreign-group`. Only an agent without a user is
- * added automatically to a group address that omits it.
+ * that error. If the group consists only of other people, the code is `user-not-in-group`. Only an agent without a user
+ * is added automatically to a group address that omits it.
  *
  * @example
  * ```ts

@@ -64,7 +64,7 @@ export interface ConversationActions {
    *
    * In a script, call `Endpoint.settled` before closing the endpoint, so that the posts are actually sent.
    *
-   * @throws the errors of `Endpoint.send` and `Endpoint.attach`, `not-a-member` and `foreign-group`. If the
+   * @throws the errors of `Endpoint.send` and `Endpoint.attach`, `not-a-member` and `user-not-in-group`. If the
    *   conversation has ended, the code is `certification-unavailable` or `device-retired`. The code is also
    *   `certification-unavailable` while `invitation.isWaiting` is set, so call `accept` first. Nothing is stored when
    *   the call fails, so keep the text in the input field.

@@ -44,8 +44,8 @@ async function migrate(database, fatalCommit) {
 test("only the versions from the baseline to the current one open, and only the current one may be read early", () => {
   for (const [stored, code, isReadable] of [
     [undefined, undefined, false],
-    [{ version: VALUES_BASELINE - 1 }, "pre-reset", false],
-    [{ version: VALUES_BASELINE, after: "a" }, "pre-reset", false],
+    [{ version: VALUES_BASELINE - 1 }, "schema-too-old", false],
+    [{ version: VALUES_BASELINE, after: "a" }, "schema-too-old", false],
     [{ version: VALUES_BASELINE }, undefined, false],
     [{ version: RELEASED + 2, after: "a" }, undefined, false],
     [{ version: RELEASED + 2 }, undefined, true],

@@ -58,7 +58,7 @@ export const isCurrent = (stored: ValuesVersion | undefined): boolean =>
 
 /** Why this release cannot open a store. */
 interface Refusal {
-  readonly code: "newer-schema" | "pre-reset";
+  readonly code: "newer-schema" | "schema-too-old";
   readonly message: string;
 }
 
@@ -71,7 +71,7 @@ export function refusalOf(stored: ValuesVersion | undefined): Refusal | undefine
   const finished = finishedVersion(stored);
   if (finished < VALUES_BASELINE) {
     const message = `this store (values version ${finished}) is too old for this release: keep it, and open it with the release that wrote it`;
-    return { code: "pre-reset", message };
+    return { code: "schema-too-old", message };
   }
   return undefined;
 }

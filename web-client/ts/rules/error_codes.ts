@@ -29,7 +29,7 @@ export type ErrorCode =
    * The group includes none of this user's known devices, as happens when following someone else's link. Final: use
    * `addressWith` to start a new group with its members.
    */
-  | "foreign-group"
+  | "user-not-in-group"
   /**
    * The content is empty, is not JSON, is not well-formed Unicode, contains an integer large enough to have been
    * rounded, or is larger than 32,768 bytes. Final: send less, or convert the value named in the message (such as a
@@ -252,7 +252,7 @@ export type ErrorCode =
    * The store is too old for this release to open, and has not been modified. Final: keep it, and open it with the
    * release that wrote it.
    */
-  | "pre-reset"
+  | "schema-too-old"
   /** The database is not a Conclave store, and has not been modified. Final: open with another `storageName`. */
   | "incompatible"
   /**

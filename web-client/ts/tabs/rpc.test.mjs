@@ -100,7 +100,7 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Increment `PROTOCOL` whenever anything below changes.
-        protocol: 14,
+        protocol: 15,
         values: 5,
         operations:
           `acknowledge admitAddress agents announceSends arrivals awaited card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset

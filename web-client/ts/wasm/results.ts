@@ -15,7 +15,7 @@ export type StoreInspection =
   | "migrate"
   /** Fail with this error code, or one of the following, and leave the store unchanged. */
   | "newer-schema"
-  | "pre-reset"
+  | "schema-too-old"
   | "incompatible"
   | "moved"
   | "agent-lost";

@@ -36,7 +36,7 @@ pub type RewriteRow = fn(&Key, &[u8]) -> Result<Vec<Write>, Corruption>;
 #[derive(Clone, Copy, Debug)]
 pub struct Layouts {
     /// The oldest supported layout version. An older store cannot be migrated, and is rejected with the code
-    /// `pre-reset`.
+    /// `schema-too-old`.
     pub baseline: u32,
     /// One migration for each later layout, in order.
     pub migrations: &'static [Migration],

@@ -86,12 +86,12 @@ pub enum OpeningRefusal {
         /// The store's layout version.
         version: u32,
     },
-    /// The store's layout is older than any that this release can migrate (`pre-reset`).
+    /// The store's layout is older than any that this release can migrate (`schema-too-old`).
     #[error(
         "this store (layout {version}) is too old for this release: keep it, and open it with the release \
          that wrote it"
     )]
-    PreReset {
+    SchemaTooOld {
         /// The store's layout version.
         version: u32,
     },
@@ -124,7 +124,7 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
     // Check the version first: another release may have different tables and a different schema row.
     match version {
         Some(version) if version > layouts.current() => return Err(OpeningRefusal::NewerSchema { version }),
-        Some(version) if version < layouts.baseline => return Err(OpeningRefusal::PreReset { version }),
+        Some(version) if version < layouts.baseline => return Err(OpeningRefusal::SchemaTooOld { version }),
         _ => {}
     }
     let lost = |what| {
@@ -159,7 +159,7 @@ pub fn judge(found: &Found<'_>, layouts: Layouts) -> Result<Opening, OpeningRefu
     }
     if let Some(Cursor { layout, .. }) = row.cursor {
         if layout < layouts.baseline {
-            return Err(OpeningRefusal::PreReset { version: layout });
+            return Err(OpeningRefusal::SchemaTooOld { version: layout });
         }
         return Ok(Opening::Resume);
     }

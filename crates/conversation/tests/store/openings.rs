@@ -72,7 +72,7 @@ fn a_store_is_made_reopened_migrated_or_refused_for_one_of_three_reasons() {
     let older = BASELINE - 1;
     assert_eq!(
         judge(&used(&row(older, None))),
-        Err(OpeningRefusal::PreReset { version: older })
+        Err(OpeningRefusal::SchemaTooOld { version: older })
     );
     let foreign = Found {
         tables: Some(&[Table::SchemaMeta]),
@@ -111,11 +111,11 @@ fn a_newer_release_may_have_other_tables_and_say_more_in_its_schema_row() {
 
 // CONV-G01
 #[test]
-fn a_store_from_before_the_first_release_is_pre_reset() {
+fn a_store_from_before_the_first_release_is_too_old() {
     for version in 1..=6 {
         assert_eq!(
             opening::judge(&used(&row(version, None)), Layouts::RELEASED),
-            Err(OpeningRefusal::PreReset { version })
+            Err(OpeningRefusal::SchemaTooOld { version })
         );
     }
 }
@@ -175,7 +175,7 @@ fn a_store_with_a_cursor_is_finished_or_restored_and_never_started() {
     let version = BASELINE - 1;
     assert_eq!(
         judge(&used(&at(version))),
-        Err(OpeningRefusal::PreReset { version })
+        Err(OpeningRefusal::SchemaTooOld { version })
     );
 }
 

@@ -40,15 +40,18 @@ export const omitsDevice = (written: Address, viewer: Viewer): boolean =>
 /**
  * Checks that the viewer may open the conversation at `written`, the address as the app passed it.
  *
- * @throws {@link ConclaveError} `not-a-member`, `foreign-group`, or `invalid-address` if all members are devices of the
- *   viewer's user.
+ * @throws {@link ConclaveError} `not-a-member`, `user-not-in-group`, or `invalid-address` if all members are devices of
+ *   the viewer's user.
  */
 export function checkMembership(written: Address, members: readonly MemberFacts[], viewer: Viewer): void {
   const sibling = members.find((member) => member.agent !== viewer.address && isOwn(member, viewer));
   // A group address with a single name is not a link to somebody else's group: it means the conversation with that
   // agent.
   if (sibling === undefined && omitsDevice(written, viewer) && agentsIn(written).length > 1)
-    throw new ConclaveError("foreign-group", "this device is not in the group. To start a group, use `addressWith`");
+    throw new ConclaveError(
+      "user-not-in-group",
+      "this device is not in the group. To start a group, use `addressWith`",
+    );
   if (sibling === undefined) return;
   if (omitsDevice(written, viewer))
     throw new ConclaveError("not-a-member", `this conversation is on your device ${sibling.agent}, not on this one`);

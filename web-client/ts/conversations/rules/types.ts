@@ -142,7 +142,7 @@ export interface ConversationInvitation {
 
 /**
  * The state of a conversation's view at one moment. An `error` with the code `not-a-member` means that the conversation
- * is on another of this user's devices, and `foreign-group` that it belongs to other people.
+ * is on another of this user's devices, and `user-not-in-group` that it belongs to other people.
  */
 export interface ConversationSnapshot extends LoadState {
   /**

@@ -218,7 +218,7 @@ test("a chat warns only of its own members and its own conversation", () => {
 test("an unknown agent and somebody else's link are named before she writes", () => {
   assertStates([
     [{ unregistered: ["agent:shop"] }, "unregistered", "open"],
-    [{ error: new ConclaveError("foreign-group", "not yours") }, "foreign", "closed"],
+    [{ error: new ConclaveError("user-not-in-group", "not yours") }, "foreign", "closed"],
   ]);
 });
 

@@ -101,7 +101,7 @@ export type Notice =
 function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
   if (connection.status === "retired") return { kind: "retired" };
   if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "elsewhere" };
-  if (hasCode(view.error, "foreign-group")) return { kind: "foreign" };
+  if (hasCode(view.error, "user-not-in-group")) return { kind: "foreign" };
   // Use a fixed text, because the error's message quotes the address, which anyone can put in a link.
   if (hasCode(view.error, "invalid-address")) return { kind: "invalidAddress" };
   if (isEndedByApp) return { kind: "ended" };
@@ -229,7 +229,7 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   const changed = partiesOf(view.members.filter(({ agent }) => warnings.changedKeys.includes(agent)));
   if (changed.length > 0) notices.push({ kind: "changedKey", members: changed });
   const error = [view.error, connection.error].find(
-    (one) => one && !hasCode(one, "not-a-member", "foreign-group", "invalid-address", "device-retired"),
+    (one) => one && !hasCode(one, "not-a-member", "user-not-in-group", "invalid-address", "device-retired"),
   );
   if (error !== undefined) notices.push({ kind: "error", error, canRetry: connection.status === "failed" });
   if (view.hasNewer) notices.push({ kind: "newer" });
