@@ -45,7 +45,7 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
     "warning: A person and a program may read it differently.",
   ]);
 
-  await alice("export", "bob", "bob.jsonl", "--confirm", "--within", "60");
+  await alice("export", "bob", "bob.jsonl", "--confirm", "--timeout", "60");
   const { exit: _, ...key } = await alice("registry-key");
   assert.equal((await alice("status", "--registry-key", JSON.stringify(key))).exit, 0);
   assert.match((await alice("status", "--store", "other.db")).error.message, /different key.*--store/);

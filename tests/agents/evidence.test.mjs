@@ -67,7 +67,7 @@ test("a busy conversation can be confirmed", async () => {
 
 test("the command exports with confirmations, and reports success only for a compared key", async () => {
   const asBob = (...args) => machine.command("bob", ...args, "--store", "bob.db");
-  assert.deepEqual((await asBob("export", "alice,carol", "talk.jsonl", "--confirm", "--within", "60")).missing, []);
+  assert.deepEqual((await asBob("export", "alice,carol", "talk.jsonl", "--confirm", "--timeout", "60")).missing, []);
   const { fingerprint } = await asBob("registry-key", "--fingerprint");
   assert.equal(fingerprint, await fingerprintOf(key));
   assert.partialDeepStrictEqual(await machine.command("", "verify", "talk.jsonl"), {

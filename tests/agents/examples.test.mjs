@@ -81,7 +81,7 @@ test("a page, a Node agent and a Python program hold one conversation, which npx
     said.push(text, reply);
     await person.holds(said);
   }
-  await run("export", "person,counter", "talk.jsonl", "--confirm", "--within", "60");
+  await run("export", "person,counter", "talk.jsonl", "--confirm", "--timeout", "60");
   const { verified, posts, members } = await run("verify", "talk.jsonl");
   assert.deepEqual([verified, posts, members.sort()], [true, 4, ["agent:counter", "agent:mirror", "agent:person"]]);
 });

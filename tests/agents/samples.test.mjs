@@ -208,7 +208,7 @@ const SCRIPTS = {
   },
   "docs/names.md": {
     admissionToken: async (code) => {
-      const { token } = await operate(stage.url, "token", "invited");
+      const { token } = await operate(stage.url, "admission-token", "invited");
       await stage.run(code.replace("alice", "invited"), { admissionToken: token });
     },
   },

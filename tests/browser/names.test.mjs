@@ -15,7 +15,7 @@ describe("an open Registry", () => {
   test("a reserved name needs its token, and a suspended name must be resumed", async () => {
     const [page] = await tabs(1, "first");
     assert.equal(await open(page, "support"), "ConclaveError not-admitted");
-    const { token } = await command("token", "support");
+    const { token } = await command("admission-token", "support");
     assert.equal(await open(page, "support", { admissionToken: token }), undefined);
     await command("suspend-name", "spammer");
     assert.equal(await open(page, "spammer"), "ConclaveError not-admitted");

@@ -103,7 +103,7 @@ describe("backup and restore", () => {
     assert.match(await errorOf("restore", "--yes"), /shard-1\/000000.page does not match its checksum/);
     const manifest = path.join(place, "manifest.json");
     fs.writeFileSync(manifest, fs.readFileSync(manifest, "utf8").replace('"shard-1",', ""));
-    assert.match(await errorOf("verify"), /manifest.json does not match its checksum/);
+    assert.match(await errorOf("verify-backup"), /manifest.json does not match its checksum/);
     assert.equal((await postCommand(deployment.url, "status")).routerInstance, routerInstance);
   });
 

@@ -121,7 +121,7 @@ describe("the operator's commands", () => {
 
   test("a token registers a reserved name, whose agent is refused while the name is suspended", async () => {
     await assert.rejects(registerAgent(url, "admin", as("app")));
-    const admissionToken = (await runOperator(url, ["token", "agent:admin"])).stdout.trim();
+    const admissionToken = (await runOperator(url, ["admission-token", "agent:admin"])).stdout.trim();
     const { headers } = await registerAgent(url, "admin", { ...as("app"), admissionToken });
     await operate(url, "suspend-name", "agent:admin");
     assert.equal((await failure(() => query(as("app", headers)))).code, Code.PermissionDenied);
@@ -153,7 +153,7 @@ describe("the operator's commands", () => {
       [["suspend-name", "user:alice"], 2, /is a user/],
       [["devices", "agent:assistant"], 2, /is an agent/],
       [["devices", `user:~${"a".repeat(43)}`], 1, /is the hash of an id/],
-      [["verify", root], 1, /has no manifest.json/],
+      [["verify-backup", root], 1, /has no manifest.json/],
     ]) {
       const result = await runOperator(url, [...words, "--json"]);
       assert.equal(result.code, code, result.stderr);

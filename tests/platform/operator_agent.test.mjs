@@ -126,7 +126,7 @@ describe("the commands that call the agent", () => {
     const archive = new Archive(path.join(folder.path, "older"));
     fs.cpSync(whole, archive.place, { recursive: true });
     await archive.writeManifest({ ...(await archive.readManifest()), agentStore: { pages: ["0".repeat(64)] } });
-    for (const command of ["verify", "restore"]) {
+    for (const command of ["verify-backup", "restore"]) {
       const { code, stderr } = await run(command, archive.place);
       assert.equal(code, 1);
       assert.match(
@@ -144,7 +144,7 @@ describe("the commands that call the agent", () => {
       return health();
     };
     assert.match((await run("backup", place)).stderr, /already contains a backup/);
-    assert.equal((await run("verify", place)).code, 0);
+    assert.equal((await run("verify-backup", place)).code, 0);
   });
 });
 

@@ -314,7 +314,7 @@ function addHistory(program: Command, context: Context): void {
     .command("export <address> <file>")
     .description("write a conversation with all its signatures to a new file")
     .option("--confirm", "ask the other members to sign where the conversation ends", false)
-    .option("--within <seconds>", "how long to wait for their confirmations", integer(0, 3600), 10)
+    .option("--timeout <seconds>", "how long to wait for their confirmations", integer(0, 3600), 10)
     .option("--no-timestamp", "do not ask the Registry to timestamp the file")
     .action(
       withAgent(
@@ -322,9 +322,9 @@ function addHistory(program: Command, context: Context): void {
           endpoint,
           address: string,
           file: string,
-          asked: { confirm: boolean; within: number; timestamp: boolean },
+          { timeout, ...asked }: { confirm: boolean; timeout: number; timestamp: boolean },
         ) => {
-          const exported = await endpoint.export(toAddress(address), { ...asked, within: asked.within * 1000, signal });
+          const exported = await endpoint.export(toAddress(address), { ...asked, within: timeout * 1000, signal });
           await fs.promises.writeFile(file, exported.stream(), { flag: "wx", mode: 0o600 });
           const { size: bytes, confirmedBy, timestamp, missing } = exported;
           await print({ file, bytes, confirmedBy, timestamp, missing }, [

@@ -105,8 +105,8 @@ export async function abortBackup(/** @type {Context} */ { deployment }) {
   return { json: {}, text: "No backup is running now." };
 }
 
-/** Runs the `verify` command, which checks all the checksums in a backup. */
-export async function verify(/** @type {Context} */ { argument }) {
+/** Runs the `verify-backup` command, which checks all the checksums in a backup. */
+export async function verifyBackup(/** @type {Context} */ { argument }) {
   const archive = new Archive(argument);
   const manifest = await archive.readManifest();
   await readPages(archive, manifest, "Checked", async () => {});

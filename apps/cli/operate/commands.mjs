@@ -4,9 +4,9 @@
 /** @import { Deployment } from "./deployment.mjs" */
 import { agentNameOf, userIdOf } from "../shared/addresses.mjs";
 import { VERBOSE_OPTION } from "../shared/log.mjs";
-import { abortBackup, backUp, verify } from "./backup.mjs";
+import { abortBackup, backUp, verifyBackup } from "./backup.mjs";
 import { eraseUser } from "./erase.mjs";
-import { devices, retireDevice, rotateKey, suspended, suspension, token } from "./registry.mjs";
+import { admissionToken, devices, retireDevice, rotateKey, suspended, suspension } from "./registry.mjs";
 import { SHARDS_MAX, abortReshard, reshard } from "./reshard.mjs";
 import { restore } from "./restore.mjs";
 import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs";
@@ -150,13 +150,13 @@ If your agent is a successor, its predecessors' stores are deleted too, includin
 Revoke the user's login first. Run the command again if it is interrupted, and after any restore.`,
     run: eraseUser,
   },
-  token: {
+  "admission-token": {
     argument: "NAME",
     options: ["days"],
     summary: "Print a one-time token for registering a name",
     details:
       "The client passes the token as `admissionToken`. It also works for reserved names, and replaces any earlier token for the name.",
-    run: token,
+    run: admissionToken,
   },
   "rotate-key": {
     options: ["now"],
@@ -174,11 +174,11 @@ CONCLAVE_REGISTRY_KEY is not set on a remote deployment.`,
     run: backUp,
   },
   "abort-backup": { summary: "Discard the snapshot of an abandoned backup", run: abortBackup },
-  verify: {
+  "verify-backup": {
     argument: "PLACE",
     summary: "Verify a backup's checksums without contacting a deployment",
     details: PLACE,
-    run: verify,
+    run: verifyBackup,
   },
   restore: {
     argument: "PLACE",

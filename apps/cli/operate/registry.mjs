@@ -53,8 +53,8 @@ export async function retireDevice(/** @type {Context} */ { deployment, argument
   return { json, text: `The device ${name} ${json.changed ? "is now" : "was already"} retired.` };
 }
 
-/** Runs the `token` command, which issues a single-use token for registering a name. */
-export async function token(/** @type {Context} */ { deployment, argument: name, days }) {
+/** Runs the `admission-token` command, which issues a single-use token for registering a name. */
+export async function admissionToken(/** @type {Context} */ { deployment, argument: name, days }) {
   const json = await deployment.call("name-token", { name, seconds: days * DAY_SECONDS });
   return { json, text: json.token };
 }
