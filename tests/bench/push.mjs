@@ -52,7 +52,7 @@ async function measure(receiver, url) {
 
 await repeatNearGoal(async () => {
   const receiver = await PushReceiver.start();
-  const variables = { ...receiver.variables, ...RAISED_LIMITS, CONCLAVE_OPEN: true };
+  const variables = { ...receiver.variables, ...RAISED_LIMITS, CONCLAVE_ALLOW_ANONYMOUS: true };
   const deployment = await Deployment.start({ shards: 1, direct: true, variables });
   await measure(receiver, deployment.url).finally(() => Promise.all([deployment.stop(), receiver.stop()]));
 });

@@ -4,6 +4,7 @@
 
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
+import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { registerAgent } from "../support/agents.mjs";
 import { CALLS_OVER_HTTP, Deployment } from "../support/deployment.mjs";
@@ -16,7 +17,7 @@ import { expectSuccess } from "./support/requests.mjs";
 import { cpuMs } from "./support/cpu.mjs";
 import { TURNS, TURN_MS, WARM_UP_MS, chosenParts, isQuick, repeatNearGoal, reportTurns } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
-import { BUILDS, inTurns, isComparison, reportBuilds } from "./support/builds.mjs";
+import { BUILDS, CURRENT, inTurns, isComparison, reportBuilds } from "./support/builds.mjs";
 import { COMPARED_TURNS } from "./support/limits.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
@@ -45,7 +46,7 @@ const PAUSE_MS = 500;
 
 const variables = {
   ...RAISED_LIMITS,
-  CONCLAVE_SOCKET_CALLS: 1e9,
+  CONCLAVE_MAX_SOCKET_CALLS: 1e9,
   CONCLAVE_KEEPALIVE_INTERVAL_MS: 3_600_000,
   CONCLAVE_MAX_PONG_WAIT_MS: 7_200_000,
 };
@@ -186,10 +187,18 @@ async function measureWaking(deployment) {
   );
 }
 
-const deploy = (worker) => Deployment.start({ shards: 1, direct: true, variables, worker });
+/** Returns `variables` under the names that the Worker in the folder `worker` accepts, which changed after 0.7.0. */
+function variablesFor(worker) {
+  const modules = fs.globSync(`${worker}/**/*.wasm`);
+  if (modules.some((file) => fs.readFileSync(file).includes("MAX_SOCKET_CALLS"))) return variables;
+  const { CONCLAVE_MAX_SOCKET_CALLS: calls, ...others } = variables;
+  return { ...others, CONCLAVE_SOCKET_CALLS: calls };
+}
+
+const deploy = (worker) => Deployment.start({ shards: 1, direct: true, variables: variablesFor(worker), worker });
 
 async function measureThisBuild() {
-  const deployment = await deploy();
+  const deployment = await deploy(CURRENT.worker);
   const baseline = await startBaseline("relay");
   let socketsMs, httpMs;
   try {

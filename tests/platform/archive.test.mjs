@@ -15,7 +15,7 @@ const variables = {
   ...OPERATOR,
   CONCLAVE_IDENTIFIER: "archive",
   CONCLAVE_SHARDS: "1",
-  CONCLAVE_OPEN: "true",
+  CONCLAVE_ALLOW_ANONYMOUS: "true",
   CONCLAVE_ARCHIVE_AFTER_SECONDS: "1",
 };
 const BUCKET = { ConclaveArchive: { type: "r2", name: "archive" } };

@@ -64,7 +64,7 @@ test("a chain over plain http and a public address without credentials each log 
   const variables = {
     CONCLAVE_CHAIN_5_RPC_URL: "http://127.0.0.1:1",
     CONCLAVE_REQUEST_LOGGER: "true",
-    CONCLAVE_OPEN: "true",
+    CONCLAVE_ALLOW_ANONYMOUS: "true",
   };
   const deployment = await Deployment.start({ shards: 1, variables });
   t.after(() => deployment.stop());

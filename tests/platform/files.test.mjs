@@ -12,7 +12,7 @@ import { AS_OPERATOR, OPERATOR, operate } from "../support/operator.mjs";
 import { until } from "../support/until.mjs";
 
 const MIB = 1 << 20;
-const variables = { ...OPERATOR, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_OPEN: "true" };
+const variables = { ...OPERATOR, CONCLAVE_FILES_ENABLED: "true", CONCLAVE_ALLOW_ANONYMOUS: "true" };
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest();
 

@@ -25,7 +25,7 @@ before(async () => {
     CONCLAVE_RATE_OVERRIDES: "api_key:slow request=1/3600",
     CONCLAVE_ALLOWED_ORIGINS: "https://app.example",
     CONCLAVE_REQUEST_LOGGER: true,
-    CONCLAVE_SOCKET_CALLS: 3,
+    CONCLAVE_MAX_SOCKET_CALLS: 3,
   };
   deployment = await Deployment.start({ shards: 1, variables });
 });

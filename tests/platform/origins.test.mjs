@@ -51,7 +51,7 @@ test("by default a local deployment serves only local pages, and nothing under a
 test("an open deployment with a list serves its own pages, the listed origins, and programs", async (t) => {
   const deployment = await Deployment.start({
     shards: 1,
-    variables: { CONCLAVE_OPEN: true, CONCLAVE_ALLOWED_ORIGINS: "https://app.example" },
+    variables: { CONCLAVE_ALLOW_ANONYMOUS: true, CONCLAVE_ALLOWED_ORIGINS: "https://app.example" },
   });
   t.after(() => deployment.stop());
   const { url } = deployment;

@@ -57,7 +57,7 @@ describe("rate limits by address and agent", () => {
       CONCLAVE_RATE_TRANSFER: daily(100),
       CONCLAVE_RATE_OVERRIDES: "ip:192.0.2.99 request=unlimited",
       CONCLAVE_OPERATOR_TOKEN: OPERATOR,
-      CONCLAVE_OPEN: true,
+      CONCLAVE_ALLOW_ANONYMOUS: true,
     };
     // Without the gateway, the test can name the client's address.
     deployment = await Deployment.start({ shards: 1, direct: true, variables });

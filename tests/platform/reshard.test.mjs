@@ -173,7 +173,7 @@ describe("a reshard", () => {
 
   test("whose command or runtime dies inside a step ends its pause by itself, and conversations go on", async (context) => {
     const runtime = await new AgentObjects().listen();
-    const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "growth", CONCLAVE_OPEN: "true" };
+    const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "growth", CONCLAVE_ALLOW_ANONYMOUS: "true" };
     await runtime.start(variables, "tests/support/agent_objects/stuck_reshard.js");
     context.after(() => runtime.stop());
     const url = `${runtime.url}/conclave`;
@@ -224,7 +224,7 @@ describe("a reshard", () => {
     const variables = {
       ...OPERATOR,
       CONCLAVE_IDENTIFIER: "growth",
-      CONCLAVE_OPEN: "true",
+      CONCLAVE_ALLOW_ANONYMOUS: "true",
       CONCLAVE_ARCHIVE_AFTER_SECONDS: "1",
     };
     const bindings = { ConclaveArchive: { type: "r2", name: "archive" } };

@@ -27,7 +27,7 @@ test("one answer proves a known fault, in any step, and even if a retry got past
     ["exception", http(500, "error code: 1101")],
     ["missing-bucket", http(503, "put: The specified bucket does not exist. (10006)")],
     ["missing-bucket", grpc(14, "old envelopes or files are in a bucket that is no longer bound as ConclaveArchive")],
-    ["not-open", grpc(14, "CONCLAVE_OPEN: credentials are off on a public address, so nothing is served.")],
+    ["not-open", grpc(14, "CONCLAVE_ALLOW_ANONYMOUS: credentials are off on a public address, so nothing is served.")],
     ["invalid-variable", grpc(14, "the deployment's configuration cannot be used")],
   ]) {
     assert.equal(failed("reach", "late", [http(502), answer]).fault, fault);

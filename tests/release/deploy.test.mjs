@@ -107,7 +107,7 @@ describe("conclave deploy", () => {
   test("makes a key when an open deployment is closed, and never reuses that of another deployment", async () => {
     cloudflare.worker = {
       migrationTag: "v1",
-      bindings: [variable("CONCLAVE_IDENTIFIER", "x"), variable("CONCLAVE_OPEN", "true")],
+      bindings: [variable("CONCLAVE_IDENTIFIER", "x"), variable("CONCLAVE_ALLOW_ANONYMOUS", "true")],
     };
     configure(WITH_CREDENTIALS);
     user.write(

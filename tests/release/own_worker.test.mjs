@@ -236,7 +236,10 @@ describe("the backend in an app's own Worker", () => {
   });
 
   test("where anybody may call, a stranger cannot take the name of the Worker's agent before its first use", async () => {
-    const fresh = await testing.startApp({ config: user.file("wrangler.jsonc"), vars: { CONCLAVE_OPEN: "true" } });
+    const fresh = await testing.startApp({
+      config: user.file("wrangler.jsonc"),
+      vars: { CONCLAVE_ALLOW_ANONYMOUS: "true" },
+    });
     try {
       await assert.rejects(open({ url: fresh.url, name: "shouter" }), { code: "not-admitted" });
       assert.equal(await (await fresh.fetch("/api/shouter")).json(), "agent:shouter");

@@ -31,7 +31,7 @@ const OBJECTS = /^objects keep their storage in (.+)\n/m;
  * Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its
  * WebSocket.
  */
-export const CALLS_OVER_HTTP = { CONCLAVE_SOCKET_CALLS: "0" };
+export const CALLS_OVER_HTTP = { CONCLAVE_MAX_SOCKET_CALLS: "0" };
 
 /** The option for tests of views and logins. Several of their faults did not show on loopback. */
 export const DELAYED = { tripMs: 50 };

@@ -32,7 +32,7 @@ let direct;
 
 before(async () => {
   const variables = {
-    CONCLAVE_OPEN: true,
+    CONCLAVE_ALLOW_ANONYMOUS: true,
     CONCLAVE_ALLOWED_ORIGINS: PAGE,
     CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN,
     CONCLAVE_KEEPALIVE_INTERVAL_MS: 100,

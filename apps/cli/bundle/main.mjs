@@ -82,7 +82,7 @@ export const main = defineCommand(
     }
     if (!servesPublicAddress(variables)) {
       console.error(
-        "warning: the backend will refuse calls to a public address; set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN to true",
+        "warning: the backend will refuse calls to a public address; set CONCLAVE_AUTH_ENABLED or CONCLAVE_ALLOW_ANONYMOUS to true",
       );
     }
 

@@ -101,7 +101,8 @@ const KNOWN_ANSWERS = [
     fault: "not-open",
     shows: says(/credentials are off on a public address/),
     problem: "The deployment rejects all calls because you have not configured who may use it.",
-    advice: "Pass `authenticate` to routeConclave, or set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN. Then deploy again.",
+    advice:
+      "Pass `authenticate` to routeConclave, or set CONCLAVE_AUTH_ENABLED or CONCLAVE_ALLOW_ANONYMOUS. Then deploy again.",
   },
   {
     fault: "invalid-variable",

@@ -100,7 +100,7 @@ function beforeFirstDeploy(
       !vars.CONCLAVE_JURISDICTION &&
       `Your data will be stored near the first caller and cannot be moved later. To choose a location, set CONCLAVE_LOCATION_HINT in ${file} before deploying.`,
     !servesPublicAddress(vars) &&
-      "Only callers that your `authenticate` accepts will be served. If you do not use `authenticate`, set CONCLAVE_AUTH_ENABLED or CONCLAVE_OPEN.",
+      "Only callers that your `authenticate` accepts will be served. If you do not use `authenticate`, set CONCLAVE_AUTH_ENABLED or CONCLAVE_ALLOW_ANONYMOUS.",
   ];
   return notes.filter(Boolean).join("\n");
 }

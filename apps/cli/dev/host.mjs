@@ -45,6 +45,6 @@ export class Host {
    */
   variablesToServe(own) {
     if (this.isLocal || servesPublicAddress(own)) return {};
-    return { CONCLAVE_OPEN: "true", CONCLAVE_ALLOWED_ORIGINS: "localhost" };
+    return { CONCLAVE_ALLOW_ANONYMOUS: "true", CONCLAVE_ALLOWED_ORIGINS: "localhost" };
   }
 }

@@ -22,7 +22,7 @@ export const isOn = (/** @type {unknown} */ value) => String(value) === "true";
 
 /**
  * Returns whether a deployment with these variables serves requests at a public address, which it does only if it
- * requires credentials or is explicitly open.
+ * requires credentials or allows anonymous callers.
  */
 export const servesPublicAddress = (/** @type {Record<string, unknown>} */ variables) =>
-  isOn(variables.CONCLAVE_OPEN) || isOn(variables.CONCLAVE_AUTH_ENABLED);
+  isOn(variables.CONCLAVE_ALLOW_ANONYMOUS) || isOn(variables.CONCLAVE_AUTH_ENABLED);

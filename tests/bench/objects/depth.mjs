@@ -5,7 +5,7 @@ import { eventually } from "./stage.mjs";
 
 export async function measure({ objects }, scaled) {
   await objects.listen();
-  const variables = { CONCLAVE_IDENTIFIER: "depth", CONCLAVE_OPEN: "true", CONCLAVE_LIMITS_FACTOR: "100" };
+  const variables = { CONCLAVE_IDENTIFIER: "depth", CONCLAVE_ALLOW_ANONYMOUS: "true", CONCLAVE_LIMITS_FACTOR: "100" };
   await objects.start(variables, "tests/support/agent_objects/with_backend.js");
   for (const name of ["ping", "pong"]) await objects.call(name, "start");
   // Each answers a number with the next lower one. So after an even number, `ping` gets the last message.

@@ -5,7 +5,7 @@ import { groupId, groupMessage } from "../envelopes.mjs";
 import { PUBLISH, bodyOf, flood } from "../flood.mjs";
 import { beginner } from "../victims.mjs";
 
-export const variables = { CONCLAVE_OPEN: true };
+export const variables = { CONCLAVE_ALLOW_ANONYMOUS: true };
 export const trustedProxies = "127.0.0.0/8";
 
 /** A caller in the next /48 network. @param {string} url */

@@ -223,7 +223,7 @@ mod tests {
     use super::*;
     use crate::configuration::Value;
 
-    const OPEN: (&str, &str) = ("CONCLAVE_OPEN", "true");
+    const OPEN: (&str, &str) = ("CONCLAVE_ALLOW_ANONYMOUS", "true");
     const PUBLIC: &str = "https://talk.example/a";
     const LOCAL: &str = "http://127.0.0.1:8787/a";
 

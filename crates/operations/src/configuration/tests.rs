@@ -46,6 +46,24 @@ fn a_deployment_without_a_name_is_refused() {
 }
 
 #[test]
+fn the_error_for_a_renamed_variable_names_its_replacement() {
+    for (old, current, value) in [
+        ("CONCLAVE_OPEN", "CONCLAVE_ALLOW_ANONYMOUS", "true"),
+        ("CONCLAVE_SOCKET_CALLS", "CONCLAVE_MAX_SOCKET_CALLS", "5"),
+        ("CONCLAVE_ARCHIVE_READS", "CONCLAVE_ARCHIVE_READ_RATE", "5/10"),
+        (
+            "CONCLAVE_BUDGET_WIDE_PUBLISH",
+            "CONCLAVE_WIDE_PUBLISH_RATE",
+            "5/10",
+        ),
+    ] {
+        let error = read(&[(old, value)]).expect_err(old);
+        assert_eq!(error.to_string(), format!("{old}: has been renamed to {current}"));
+        assert_eq!(refused_name(current, value), None);
+    }
+}
+
+#[test]
 fn every_variable_sets_its_value() {
     let settings = read(&[
         ("CONCLAVE_SHARDS", "3"),
@@ -383,7 +401,7 @@ fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
             is_embedded: false,
         })
     };
-    let open = read(&[("CONCLAVE_OPEN", "true")]).expect("usable");
+    let open = read(&[("CONCLAVE_ALLOW_ANONYMOUS", "true")]).expect("usable");
     let closed = read(&[
         ("CONCLAVE_AUTH_ENABLED", "true"),
         ("CONCLAVE_AUTH_API_KEY_app", API_KEY),
@@ -425,7 +443,7 @@ fn the_summary_says_who_is_served_beside_the_apps_login() {
         ]
     );
     assert_eq!(
-        rows(&[("CONCLAVE_OPEN", "true")], true),
+        rows(&[("CONCLAVE_ALLOW_ANONYMOUS", "true")], true),
         [
             "the app's login; callers who are not logged in: none required",
             "a user's own devices, or the name that `authenticate` returns; callers who are not logged in: any available name"

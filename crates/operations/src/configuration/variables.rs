@@ -24,7 +24,7 @@ use conclave_topiclog::{Configuration, chain_routes::ChainRoutes};
 use crate::configuration::{
     ConfigurationError, Exposure, OPERATOR, Operations, PREFIX, Placement, Settings, Value, parse,
 };
-use named::NAMED;
+use named::{NAMED, RENAMED};
 
 /// The variable that identifies the deployment, and the only required one. Clients bind their databases to
 /// its value (CONF-002).
@@ -105,6 +105,9 @@ impl Default for SettingsBuilder {
 impl SettingsBuilder {
     /// Applies one variable. `own_name` is its name without [`PREFIX`].
     pub(crate) fn set(&mut self, own_name: &str, value: &Value) -> Result<(), String> {
+        if let Some((_, current)) = RENAMED.iter().find(|(old, _)| *old == own_name) {
+            return Err(format!("has been renamed to {PREFIX}{current}"));
+        }
         let Value::Text(value) = value else {
             let name = format!("{PREFIX}{own_name}");
             if !name.starts_with(credentials::PREFIX) || name == credentials::ENABLED {

@@ -13,7 +13,7 @@ pub enum Warning {
     /// Authentication is off, and remote machines can reach the deployment.
     PublicWithoutCredentials,
     /// Authentication is off and remote machines can reach the deployment, but their requests are rejected
-    /// because the operator has not declared it open.
+    /// because the operator has not allowed anonymous callers.
     NotOpen,
     /// Push notifications may be sent to servers on the backend's own machine.
     LocalPush,
@@ -33,8 +33,8 @@ impl fmt::Display for Warning {
             ),
             Warning::NotOpen => write!(
                 out,
-                "{PREFIX}OPEN: credentials are off on a public address, so nothing is served. \
-                 Set {ENABLED}, or set {PREFIX}OPEN to true to let anybody call"
+                "{PREFIX}ALLOW_ANONYMOUS: credentials are off on a public address, so nothing is served. \
+                 Set {ENABLED}, or set {PREFIX}ALLOW_ANONYMOUS to true to let anybody call"
             ),
             Warning::LocalPush => write!(
                 out,

@@ -53,7 +53,7 @@ pub(super) const NAMED: &[(&str, Set)] = &[
             parse::number(value, KEEPALIVE_INTERVAL_MS_MIN, u32::MAX - 1),
         )
     }),
-    ("SOCKET_CALLS", |builder, value| {
+    ("MAX_SOCKET_CALLS", |builder, value| {
         set(
             &mut builder.backend.socket_calls,
             parse::number(value, 0, u32::MAX),
@@ -71,7 +71,7 @@ pub(super) const NAMED: &[(&str, Set)] = &[
             parse::number(value, MAX_CALL_DURATION_MS_MIN, u32::MAX),
         )
     }),
-    ("OPEN", |builder, value| {
+    ("ALLOW_ANONYMOUS", |builder, value| {
         set(&mut builder.exposure.is_open, parse::boolean(value))
     }),
     ("ALLOWED_ORIGINS", |builder, value| {
@@ -176,7 +176,7 @@ pub(super) const NAMED: &[(&str, Set)] = &[
             parse::number(value, KEEP_DELETED_DAYS_MIN, 365),
         )
     }),
-    ("ARCHIVE_READS", |builder, value| {
+    ("ARCHIVE_READ_RATE", |builder, value| {
         set(&mut builder.backend.archive.reads, parse::from_text(value))
     }),
     ("FILES_ENABLED", |builder, value| {
@@ -219,7 +219,7 @@ pub(super) const NAMED: &[(&str, Set)] = &[
         let callers = value.split_whitespace().map(parse::from_text).collect();
         set(&mut builder.backend.budgets.exempt, callers)
     }),
-    ("BUDGET_WIDE_PUBLISH", |builder, value| {
+    ("WIDE_PUBLISH_RATE", |builder, value| {
         set(&mut builder.backend.budgets.wide_publish, parse::from_text(value))
     }),
     ("PUSH_WEBHOOK_DOMAINS", |builder, value| {
@@ -319,6 +319,15 @@ pub(super) const NAMED: &[(&str, Set)] = &[
         let added = builder.operations.tokens.set(Privilege::Metrics, value);
         added.map_err(|error| error.to_string())
     }),
+];
+
+/// The old and the current name of each renamed variable, without [`super::PREFIX`]. An old name is rejected
+/// with an error that gives the current one.
+pub(super) const RENAMED: &[(&str, &str)] = &[
+    ("OPEN", "ALLOW_ANONYMOUS"),
+    ("SOCKET_CALLS", "MAX_SOCKET_CALLS"),
+    ("ARCHIVE_READS", "ARCHIVE_READ_RATE"),
+    ("BUDGET_WIDE_PUBLISH", "WIDE_PUBLISH_RATE"),
 ];
 
 fn set<T>(field: &mut T, value: Result<T, String>) -> Result<(), String> {
