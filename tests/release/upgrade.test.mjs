@@ -15,6 +15,7 @@ import { Child, Member, send, take, texts } from "../support/machine.mjs";
 import { writeNextRelease } from "../support/next_release.mjs";
 import { UserMachine, finished, ready } from "../support/release.mjs";
 import { FIXTURES, NAMES, exported, hashes, observe, readDraft } from "./fixture.mjs";
+import { applyRenames } from "./renames.mjs";
 import { ASSISTANT, Starter, USER, greet, shown } from "./starter_fixture.mjs";
 
 const folder = temporaryFolder();
@@ -22,6 +23,7 @@ after(folder.remove);
 
 const published = fs.globSync("*.tar.br", { cwd: FIXTURES }).map((name) => ({
   versions: `from ${path.basename(name, ".tar.br")}`,
+  release: path.basename(name, ".tar.br"),
   fixture: path.join(FIXTURES, name),
   install: (user) => user.unpack("conclave", "@conclave/client"),
   draft: "Dear Bob",
@@ -41,7 +43,7 @@ function extract(fixture, user) {
   execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(fixture)) });
 }
 
-for (const { versions, fixture, install, draft } of [...published, rehearsal]) {
+for (const { versions, release, fixture, install, draft } of [...published, rehearsal]) {
   describe(`an upgrade ${versions}`, () => {
     const user = new UserMachine();
     let url;
@@ -113,6 +115,7 @@ for (const { versions, fixture, install, draft } of [...published, rehearsal]) {
     before(async () => {
       extract(fixture, user);
       user.folder = user.file("starter");
+      if (release) applyRenames(user.folder, release);
       expected = JSON.parse(user.read("expected.json"));
       install(user);
       await starter.start();
