@@ -71,7 +71,7 @@ describe("conclave dev", () => {
     });
   }
 
-  for (const [how, words] of Object.entries({ "with the gateway": [], "without it": ["--direct"] })) {
+  for (const [how, words] of Object.entries({ "with the gateway": [], "without it": ["--no-gateway"] })) {
     test(`--host serves callers that are not local, as in a container, ${how}`, async () => {
       const dev = user.unpack(GATEWAY_PACKAGE).start(["dev", "--fresh", "--host", "0.0.0.0", ...words]);
       const { hostname, port } = new URL(await ready(dev));

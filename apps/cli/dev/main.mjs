@@ -36,7 +36,11 @@ export const main = defineCommand(
         usage: "--var NAME=VALUE",
         help: `Set a backend variable, overriding ${VARIABLES_FILE}. Can be repeated`,
       },
-      direct: { type: "boolean", usage: "--direct", help: "Run without the gateway, which provides native gRPC" },
+      "no-gateway": {
+        type: "boolean",
+        usage: "--no-gateway",
+        help: "Run without the gateway, which provides native gRPC",
+      },
     },
     details: `Prints a single line to standard output, \`ready http://${HOST}:PORT\`, once it is serving. Press Ctrl-C to stop.`,
   },
@@ -47,7 +51,7 @@ export const main = defineCommand(
     const own = { ...variablesOfFile(), ...assignments(options.var) };
     const config = workerConfig();
     const state = options.fresh ? scratchFolder() : (options.state ?? privateFolder("state"));
-    const gateway = options.direct ? undefined : findGateway();
+    const gateway = options["no-gateway"] ? undefined : findGateway();
 
     await Server.run({ host, port, state, gateway }, async (server) => {
       const identifier = server.state.identifier(own.CONCLAVE_IDENTIFIER ?? `local-${randomBytes(6).toString("hex")}`);
@@ -68,7 +72,9 @@ export const main = defineCommand(
         [
           "",
           "Native gRPC",
-          gateway ? "on the same port" : `off${options.direct ? "" : `; install ${GATEWAY_PACKAGE} to enable it`}`,
+          gateway
+            ? "on the same port"
+            : `off${options["no-gateway"] ? "" : `; install ${GATEWAY_PACKAGE} to enable it`}`,
         ],
         ["", "Data", options.fresh ? "discarded on exit" : `stored in ${state}`],
       ];

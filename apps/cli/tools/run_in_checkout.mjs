@@ -61,11 +61,11 @@ const SOURCES = new Map([
 
 /**
  * The default options of subcommands in a checkout. The user's own come later, and so override them. `FROM_BUILD` has
- * no gateway, and without `--direct`, `dev` would advise installing one from npm.
+ * no gateway, and without `--no-gateway`, `dev` would advise installing one from npm.
  */
 const DEFAULT_OPTIONS = new Map([
   ["init", ["--from", inCheckout(RELEASE)]],
-  ["dev", ["--direct"]],
+  ["dev", ["--no-gateway"]],
 ]);
 
 /**
