@@ -1,4 +1,4 @@
-// The chat stands in somebody else's page: under that page's CSS, with its words, and with its users' fingers, files
+// The chat stands in somebody else's page: under that page's CSS, with its labels, and with its users' fingers, files
 // and screen readers. The tests share one page, whose Content Security Policy allows no inline styles.
 
 import assert from "node:assert/strict";
@@ -205,7 +205,7 @@ describe("a chat in an app's page", () => {
   for (const [language, word] of Object.entries({ Persian: "پیشنهاد", English: "Proposal" }))
     check(`a long ${language} post, name and file name show their start, on a page of either direction`, async () => {
       const long = `${word} `.repeat(12).trim();
-      await page.evaluate((name) => window.draw({ words: { party: () => name } }), long);
+      await page.evaluate((name) => window.draw({ labels: { party: () => name } }), long);
       const file = await ben.attach(new File(["x"], `${long} ${language}.pdf`));
       for (const [content, text] of [
         [`${long}!`, `${word}!`],
@@ -371,12 +371,12 @@ describe("a chat in an app's page", () => {
     assert.deepEqual([invisible, outline], [[], "solid"]);
   });
 
-  check("a wrong word or locale gives the default, and one warning for all renders", async () => {
+  check("a wrong label or locale gives the default, and one warning for all renders", async () => {
     for (let render = 0; render < 3; render++)
-      await page.evaluate(() => window.draw({ words: { party: () => undefined }, locale: "de_CH" }));
+      await page.evaluate(() => window.draw({ labels: { party: () => undefined }, locale: "de_CH" }));
     await page.getByRole("heading", { name: "ben" }).waitFor();
     const warnings = await page.evaluate(() => window.warnings.join("\n"));
-    assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["locale", "words.party"]);
+    assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["locale", "labels.party"]);
   });
 
   check("a sent text stays in sight until it has a row", async () => {

@@ -313,15 +313,15 @@ describe("the code that we show", () => {
       spy(Intl, "DateTimeFormat");
       spy(window, "ResizeObserver");
     });
-    // A part asks for its words each time that it renders.
+    // A part asks for its labels each time that it renders.
     const imports = `import { Chat, ConclaveProvider, ConversationList, useConversations } from "@conclave/client/react";
-      const words = {
+      const labels = {
         party: (party) => (party === "agent:idle" && count("other line"), party),
         authorsDate: () => (count("old post"), "long ago"),
       };
       function Page() {
         useConversations();
-        return <><ConversationList words={words} onSelect={() => {}} /><Chat words={words} address="agent:bob" /></>;
+        return <><ConversationList labels={labels} onSelect={() => {}} /><Chat labels={labels} address="agent:bob" /></>;
       }`;
     const element = `<ConclaveProvider url="${suite.deployment.url}" name="counter"><Page /></ConclaveProvider>`;
     const page = await visitApp(context, "counter", imports, element);

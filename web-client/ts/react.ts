@@ -11,7 +11,7 @@ export type { PostText } from "./react/chat/post/formatted_text.js";
 export { Chat, type ChatProps } from "./react/chat/chat.js";
 export { ConversationList, type ConversationListProps } from "./react/chat/conversation_list.js";
 export type { ChatAppearance } from "./react/chat/presenter.js";
-export { CHAT_WORDS, type ChatWords } from "./react/chat/words.js";
+export { CHAT_LABELS, type ChatLabels } from "./react/chat/labels.js";
 export { ConclaveError } from "./rules/errors.js";
 export type * from "./conversations/rules/types.js";
 export type { LoadState } from "./conversations/rules/load_state.js";

@@ -7,7 +7,7 @@ import { element } from "../shared/dom.js";
 import { showFailure } from "./alert.js";
 import { detailsPane } from "./details.js";
 import { paneButton } from "./panes.js";
-import { wordsFor } from "./people.js";
+import { labelsFor } from "./people.js";
 import { Experiments } from "./playground/experiments.js";
 import type { Playground } from "./playground/playground.js";
 import { SUGGESTIONS } from "./playground/scripts.js";
@@ -41,7 +41,7 @@ export class ConversationPane {
       address,
       autoFocus: true,
       verifyUrl: "/verify/",
-      words: { ...wordsFor(endpoint.name), ...(experiments && { beginning: PLAYGROUND }) },
+      labels: { ...labelsFor(endpoint.name), ...(experiments && { beginning: PLAYGROUND }) },
       children: <Embedded elements={buttons} />,
       footer: <Embedded elements={this.#footer(experiments)} />,
       renderDetails: (row) => <Proof endpoint={endpoint} address={address} entry={row.entry} />,

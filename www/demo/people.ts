@@ -1,5 +1,5 @@
 /** How members appear: their labels, tags and round pictures. */
-import type { ChatWords } from "@conclave/client/react";
+import type { ChatLabels } from "@conclave/client/react";
 
 import { element } from "../shared/dom.js";
 import { nameOf } from "./addresses.js";
@@ -19,7 +19,7 @@ export function labelOf(name: string, own: string): string {
 const tagOf = (name: string): string | undefined => PARTS[roleOf(name) ?? "guest"].tag;
 
 /** Gives the package's components the same labels and tags. */
-export function wordsFor(own: string): Partial<ChatWords> {
+export function labelsFor(own: string): Partial<ChatLabels> {
   return { party: (party) => labelOf(nameOf(party), own), tag: (party) => tagOf(nameOf(party)) };
 }
 

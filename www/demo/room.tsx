@@ -11,7 +11,7 @@ import { ConversationPane } from "./conversation_pane.js";
 import { invitation } from "./invite.js";
 import { moveForm } from "./move.js";
 import { showPane } from "./panes.js";
-import { circle, wordsFor } from "./people.js";
+import { circle, labelsFor } from "./people.js";
 import { roomAddress } from "./playground/cast.js";
 import type { Playground } from "./playground/playground.js";
 import { drawIn } from "./react.js";
@@ -114,8 +114,8 @@ export class Room {
 
   #draw(): void {
     const onSelect = (address: Address) => this.#show(conversation(this.#endpoint, address).address);
-    const words = { ...wordsFor(this.#endpoint.name), noConversations: "No conversations yet." };
-    this.#drawList(<ConversationList selected={this.#shown?.address} onSelect={onSelect} words={words} />);
+    const labels = { ...labelsFor(this.#endpoint.name), noConversations: "No conversations yet." };
+    this.#drawList(<ConversationList selected={this.#shown?.address} onSelect={onSelect} labels={labels} />);
     this.#drawChat(this.#shown?.chat());
   }
 

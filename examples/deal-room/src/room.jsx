@@ -4,7 +4,7 @@ import { Chat, useConnection, useConversations, useEndpoint } from "@conclave/cl
 import { useCallback, useEffect, useEffectEvent, useState } from "react";
 import { api, timeText } from "./api.js";
 
-const WORDS = {
+const LABELS = {
   party: (party) => (party.startsWith("agent:deal-") ? `Witness ${party.at(-1).toUpperCase()}` : party.replace(/^\w+:/, "")),
 };
 
@@ -84,13 +84,13 @@ export function Room({ id, user }) {
       {isOpen && waiting.some(({ begunBy }) => begunBy === other) && (
         <p className="card">{other} has asked for a new conversation. It will start once you have both been online.</p>
       )}
-      {shown && <Chat key={shown.address} address={shown.address} words={WORDS} onSelect={choose} />}
+      {shown && <Chat key={shown.address} address={shown.address} labels={LABELS} onSelect={choose} />}
       {shown?.devices && <Contact key={`contact ${shown.address}`} {...shown} other={other} />}
       {isElsewhere && !shown && <MoveHere isFirst={!current} other={other} moveHere={moveHere} />}
       {rest.toReversed().map((one) => (
         <section key={one.address} aria-label={hasEnded(one) ? "An ended conversation" : "The conversation so far"}>
           {isHere(one) ? (
-            <Chat address={one.address} title={titleOf(one)} words={WORDS} isEnded={hasEnded(one)} />
+            <Chat address={one.address} title={titleOf(one)} labels={LABELS} isEnded={hasEnded(one)} />
           ) : (
             <div className="card">
               <h2>{titleOf(one)}</h2>

@@ -108,14 +108,14 @@ export interface ChatProps extends ChatAppearance {
 export function Chat(props: ChatProps): ReactNode {
   const { address, className = "", children } = props;
   const show = usePresenter(props);
-  const { words } = show;
+  const { labels } = show;
   const [{ error }, { lastAddress: own }] = useSession((state) => state);
   const { effect, attachRef, handlers } = useFileDrop();
   return (
     <div ref={withStyles} className={`conclave-chat ${className}`} {...handlers}>
       {address === undefined || address === null ? (
         <div className="conclave-choose">
-          {error ? <Alert text={words.error(error)} /> : words.choose}
+          {error ? <Alert text={labels.error(error)} /> : labels.choose}
           {children}
         </div>
       ) : (
@@ -131,7 +131,7 @@ export function Chat(props: ChatProps): ReactNode {
       )}
       {effect && (
         <div className="conclave-drop" data-effect={effect}>
-          <span>{effect === "copy" ? words.dropHere : words.noDrop}</span>
+          <span>{effect === "copy" ? labels.dropHere : labels.noDrop}</span>
         </div>
       )}
     </div>

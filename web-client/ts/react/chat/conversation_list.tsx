@@ -68,8 +68,8 @@ function Preview({
   describeData,
   show,
 }: Pick<LineItemProps, "summary" | "describeData" | "show">): ReactNode {
-  if (last === undefined) return show.words.noPosts;
-  const author = last.mine ? show.words.you : members.length > 1 && show.name(last.from);
+  if (last === undefined) return show.labels.noPosts;
+  const author = last.mine ? show.labels.you : members.length > 1 && show.name(last.from);
   const text = describedExcerpt(last, (data) => describeData(data, last.from));
   const fileName = text === "" ? last.fileName : undefined;
   return (
@@ -98,7 +98,7 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   show,
 }: LineItemProps): ReactNode {
   const { address, sharedAddress, members, last, unread } = summary;
-  const { words } = show;
+  const { labels } = show;
   // An upload can fail while the user is viewing another conversation.
   const [{ hasFailed }] = useDraft(address);
   const needsYou = useIsOverdue(summary.postNeedingYou);
@@ -118,15 +118,17 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
         <Faces parties={members} show={show} />
         {title && <Title text={title} />}
         <Names parties={members} show={show} />
-        <span className="conclave-when">{status === undefined ? time && show.time(time) : <b>{words[status]}</b>}</span>
+        <span className="conclave-when">
+          {status === undefined ? time && show.time(time) : <b>{labels[status]}</b>}
+        </span>
         <span className="conclave-last">
-          {last?.isRetired && <b className="conclave-caution">{words.isRetired} </b>}
+          {last?.isRetired && <b className="conclave-caution">{labels.isRetired} </b>}
           <Preview summary={summary} describeData={describeData} show={show} />
         </span>
         {unread > 0 && (
           <span className="conclave-badge">
             {unread}
-            <span> {words.unread}</span>
+            <span> {labels.unread}</span>
           </span>
         )}
       </button>
@@ -179,7 +181,7 @@ function Section({
           />
         ))}
       </ul>
-      {lines.length >= limit && <Button label={show.words.moreConversations} onPress={showMore} />}
+      {lines.length >= limit && <Button label={show.labels.moreConversations} onPress={showMore} />}
     </>
   );
 }
@@ -201,7 +203,7 @@ function Section({
  */
 export function ConversationList(props: ConversationListProps): ReactNode {
   const show = usePresenter(props);
-  const { words } = show;
+  const { labels } = show;
   const [limit, setLimit] = useState(LINES_PER_PAGE);
   const { conversations, invitations, blocked, isLoading, error } = useConversations({ limit });
   const { known, strangers } = sectionsOf(conversations, limit);
@@ -218,20 +220,20 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const hasBoth = known.length > 0 && strangers.length > 0;
   return (
     <div ref={withStyles} className={`conclave-conversations ${className}`}>
-      {error && <Alert text={words.error(error)} />}
-      {isEmpty && <p className="conclave-hint">{isLoading ? words.loading : words.noConversations}</p>}
+      {error && <Alert text={labels.error(error)} />}
+      {isEmpty && <p className="conclave-hint">{isLoading ? labels.loading : labels.noConversations}</p>}
       {/* Invitations are listed last and may be scrolled out of view, so this button jumps to them. It takes up the
           same space above the known conversations however many invitations there are. */}
-      {hasBoth && invitations > 0 && <Button label={words.invitations(invitations)} onPress={goToStrangers} />}
-      <Section {...shared} lines={known} listRef={knownList} label={words.conversations} />
-      {hasBoth && <p className="conclave-hint">{words.fromStrangers}</p>}
+      {hasBoth && invitations > 0 && <Button label={labels.invitations(invitations)} onPress={goToStrangers} />}
+      <Section {...shared} lines={known} listRef={knownList} label={labels.conversations} />
+      {hasBoth && <p className="conclave-hint">{labels.fromStrangers}</p>}
       {strangers.length > 0 && (
-        <Section {...shared} lines={strangers} listRef={strangersList} label={words.fromStrangers} />
+        <Section {...shared} lines={strangers} listRef={strangersList} label={labels.fromStrangers} />
       )}
       {/* A blocked member's posts may be evidence, so they remain accessible. */}
       {blocked.length > 0 && (
         <details>
-          <summary className="conclave-hint">{words.blockedMembers}</summary>
+          <summary className="conclave-hint">{labels.blockedMembers}</summary>
           <ul className="conclave-items conclave-buttons">
             {blocked.map(({ member, sharedAddress }) => (
               <li key={sharedAddress}>

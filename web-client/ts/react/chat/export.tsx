@@ -68,13 +68,13 @@ interface ExportPanelProps {
 
 export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportPanelProps): ReactNode {
   const { file, isBusy, failure } = state;
-  const { words } = show;
+  const { labels } = show;
   if (isBusy)
     return (
       <>
-        <p>{words.exporting}</p>
+        <p>{labels.exporting}</p>
         <div className="conclave-buttons">
-          <Button label={words.cancel} onPress={onClose} />
+          <Button label={labels.cancel} onPress={onClose} />
         </div>
       </>
     );
@@ -85,24 +85,24 @@ export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportP
   const download = `${safeFileName(show.names(others).slice(0, NAME_LENGTH_MAX))}.jsonl`;
   return (
     <>
-      <p>{words.exported}</p>
-      {unconfirmed.length > 0 && <p className="conclave-caution">{words.unconfirmed(show.names(unconfirmed))}</p>}
-      {!hasTimestamp && <p className="conclave-caution">{words.noTimestamp}</p>}
+      <p>{labels.exported}</p>
+      {unconfirmed.length > 0 && <p className="conclave-caution">{labels.unconfirmed(show.names(unconfirmed))}</p>}
+      {!hasTimestamp && <p className="conclave-caution">{labels.noTimestamp}</p>}
       <p>
-        {words.fingerprint} <code translate="no">{fingerprint}</code>
+        {labels.fingerprint} <code translate="no">{fingerprint}</code>
       </p>
       {/* "Save" and "check" are links rather than buttons, because browsers block a window that a script opens long
           after the click. */}
       <div className="conclave-buttons">
         <a className="conclave-action conclave-primary" href={href} download={download}>
-          {words.save}
+          {labels.save}
         </a>
         {verifyUrl !== undefined && (
           <a className="conclave-action" href={`${verifyUrl}#${href}`} target="_blank">
-            {words.check}
+            {labels.check}
           </a>
         )}
-        <Button label={words.close} onPress={onClose} />
+        <Button label={labels.close} onPress={onClose} />
       </div>
     </>
   );

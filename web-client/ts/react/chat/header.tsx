@@ -27,7 +27,7 @@ interface HeaderProps {
 
 export function Header(props: HeaderProps): ReactNode {
   const { view, title, titleId, canBlock, verifyUrl, keepFocus, show } = props;
-  const { words } = show;
+  const { labels } = show;
   const endpoint = useReadable();
   const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
   const exporting = useExport(view, show);
@@ -39,11 +39,11 @@ export function Header(props: HeaderProps): ReactNode {
         <div>
           <h2 id={titleId}>
             {title && <Title text={title} />}
-            {others.length > 0 ? <Names parties={others} show={show} /> : !title && words.untitled}
+            {others.length > 0 ? <Names parties={others} show={show} /> : !title && labels.untitled}
           </h2>
         </div>
-        {canBlock && <Button label={words.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}
-        <Button label={words.export} onPress={exporting.start} isDisabled={!exporting.canStart} />
+        {canBlock && <Button label={labels.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}
+        <Button label={labels.export} onPress={exporting.start} isDisabled={!exporting.canStart} />
         {props.children}
       </div>
       <Alert text={blocking.failure} />

@@ -9,18 +9,18 @@ import type { ReadProgressState } from "./timeline/use_read_progress.js";
 
 /** Returns a banner's text, excluding the `comeBack` sentence that asks the user to bring this device online again. */
 function textOf(notice: Notice, show: Presenter): string | undefined {
-  const { words } = show;
+  const { labels } = show;
   switch (notice.kind) {
     case "error":
-      return words.error(notice.error);
+      return labels.error(notice.error);
     case "invitation": {
-      const text = words.invitation(show.name(notice.from));
-      return notice.isWaiting ? `${text} ${words.acceptToReply}` : text;
+      const text = labels.invitation(show.name(notice.from));
+      return notice.isWaiting ? `${text} ${labels.acceptToReply}` : text;
     }
     case "newDevice":
-      return words.newDevice(show.name(notice.from));
+      return labels.newDevice(show.name(notice.from));
     case "awaited":
-      return words.awaited(
+      return labels.awaited(
         show.someNames(notice.members),
         notice.since === undefined ? undefined : show.time(notice.since),
         notice.enough,
@@ -33,9 +33,9 @@ function textOf(notice: Notice, show: Presenter): string | undefined {
     case "stopped":
     case "moved":
     case "unregistered":
-      return words[notice.kind](show.names(notice.members));
+      return labels[notice.kind](show.names(notice.members));
     default:
-      return words[notice.kind];
+      return labels[notice.kind];
   }
 }
 
@@ -55,33 +55,33 @@ interface NoticeActions extends ConversationActions, Pick<ReadProgressState, "go
 
 type Choice = readonly [label: string, act: (signal: AbortSignal) => Promise<void>];
 
-function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { words }: Presenter): Choice[] {
+function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { labels }: Presenter): Choice[] {
   switch (notice.kind) {
     case "error":
-      return notice.canRetry ? [[words.retry, async () => retry()]] : [];
+      return notice.canRetry ? [[labels.retry, async () => retry()]] : [];
     case "invitation":
       return [
-        [words.accept, actions.accept],
-        [words.block, actions.block],
+        [labels.accept, actions.accept],
+        [labels.block, actions.block],
       ];
     case "newDevice":
-      return [[words.accept, () => actions.acceptDevice(notice.device)]];
+      return [[labels.accept, () => actions.acceptDevice(notice.device)]];
     case "moved":
     case "membersRetired":
     case "stopped":
-      return actions.beginAgain ? [[words.beginAgain, actions.beginAgain]] : [];
+      return actions.beginAgain ? [[labels.beginAgain, actions.beginAgain]] : [];
     case "blocked":
-      return [[words.unblock, actions.accept]];
+      return [[labels.unblock, actions.accept]];
     case "full":
-      return [[words.allow, actions.accept]];
+      return [[labels.allow, actions.accept]];
     case "buried":
-      return [[words.goToUnseen, actions.loadOlder]];
+      return [[labels.goToUnseen, actions.loadOlder]];
     case "missed": {
-      const goTo: Choice = [words.goToUnseen, actions.goToMissed];
-      return notice.canDismiss ? [goTo, [words.markRead, actions.dismissMissed]] : [goTo];
+      const goTo: Choice = [labels.goToUnseen, actions.goToMissed];
+      return notice.canDismiss ? [goTo, [labels.markRead, actions.dismissMissed]] : [goTo];
     }
     case "newer":
-      return [[words.showNewest, () => actions.openAt()]];
+      return [[labels.showNewest, () => actions.openAt()]];
     default:
       return [];
   }
@@ -108,7 +108,7 @@ export function Notices({ notices, actions, onChoose, show }: NoticesProps): Rea
         const { kind } = notice;
         const choices = choicesOf(notice, actions, retry, show);
         const text = textOf(notice, show);
-        const comeBack = "posts" in notice && notice.posts > 0 ? show.words.comeBack(notice.posts) : undefined;
+        const comeBack = "posts" in notice && notice.posts > 0 ? show.labels.comeBack(notice.posts) : undefined;
         return (
           <div key={keyOf(notice)} className="conclave-notice" data-kind={kind} data-needs-you={comeBack && true}>
             <p role={kind === "error" ? "alert" : undefined}>
@@ -118,7 +118,7 @@ export function Notices({ notices, actions, onChoose, show }: NoticesProps): Rea
             </p>
             {kind === "invitation" && notice.preview !== undefined && (
               <p>
-                {show.words.preview} <bdi>{notice.preview}</bdi>
+                {show.labels.preview} <bdi>{notice.preview}</bdi>
               </p>
             )}
             {choices.length > 0 && (

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Presenter } from "./presenter.ts";
-import { CHAT_WORDS } from "./words.ts";
+import { CHAT_LABELS } from "./labels.ts";
 
 function presenterOf(props) {
   const invalid = [];
@@ -12,36 +12,36 @@ function fail() {
   throw new Error("no translation");
 }
 
-const say = (word) => (typeof word === "function" ? word("agent:shop", "a", "b") : word);
+const say = (label) => (typeof label === "function" ? label("agent:shop", "a", "b") : label);
 
-test("every word falls back to its default if it has another type, returns one, or throws", () => {
-  for (const [name, fallback] of Object.entries(CHAT_WORDS)) {
+test("every label falls back to its default if it has another type, returns one, or throws", () => {
+  for (const [name, fallback] of Object.entries(CHAT_LABELS)) {
     const values = [undefined, null, 1, {}, () => null, () => ({}), async () => "late", fail];
     values.push(typeof fallback === "string" ? () => "text" : "text");
     if (name !== "tag") values.push(() => undefined);
     for (const property of [{ get: fail }, ...values.map((value) => ({ value }))]) {
-      const { show, invalid } = presenterOf({ words: Object.defineProperty({}, name, property) });
-      assert.equal(say(show.words[name]), say(fallback), name);
-      assert.deepEqual([...new Set(invalid)], [`words.${name}`]);
+      const { show, invalid } = presenterOf({ labels: Object.defineProperty({}, name, property) });
+      assert.equal(say(show.labels[name]), say(fallback), name);
+      assert.deepEqual([...new Set(invalid)], [`labels.${name}`]);
     }
   }
 });
 
-test("a word that fails for one user still names the others, and a tag may be left out", () => {
-  const { show, invalid } = presenterOf({ words: { party: (id) => ({ "user:a": "Ann" })[id], tag: () => undefined } });
-  assert.deepEqual([show.name("user:b"), show.name("user:a"), show.words.tag("agent:shop")], ["b", "Ann", undefined]);
-  assert.deepEqual(invalid, ["words.party"]);
+test("a label that fails for one user still names the others, and a tag may be left out", () => {
+  const { show, invalid } = presenterOf({ labels: { party: (id) => ({ "user:a": "Ann" })[id], tag: () => undefined } });
+  assert.deepEqual([show.name("user:b"), show.name("user:a"), show.labels.tag("agent:shop")], ["b", "Ann", undefined]);
+  assert.deepEqual(invalid, ["labels.party"]);
 });
 
-test("the message of a word's error is not reported, because it may quote a name or a file", () => {
+test("the message of a label's error is not reported, because it may quote a name or a file", () => {
   const reasons = [];
-  new Presenter({ words: { party: fail } }, new Date(0), (_, reason) => reasons.push(reason)).name("user:a");
+  new Presenter({ labels: { party: fail } }, new Date(0), (_, reason) => reasons.push(reason)).name("user:a");
   assert.deepEqual(reasons, ["it threw Error"]);
 });
 
-test("an invalid locale, or words that are no object, give the defaults", () => {
+test("an invalid locale, or labels that are no object, give the defaults", () => {
   const textsOf = ({ show }) => [show.time(1), show.size(1_500), show.names(["user:a", "user:b"])];
-  for (const props of [{ locale: "de_CH" }, { locale: "" }, { locale: null }, { words: null }, { words: "de" }]) {
+  for (const props of [{ locale: "de_CH" }, { locale: "" }, { locale: null }, { labels: null }, { labels: "de" }]) {
     const made = presenterOf(props);
     assert.deepEqual(textsOf(made), textsOf(presenterOf({})));
     assert.deepEqual(made.invalid, Object.keys(props));

@@ -4,8 +4,8 @@ import { markHidden } from "../../rules/content/hidden.js";
 import type { Party } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import type { OnInvalid } from "./rules/app_calls.js";
-import { checkedWords } from "./rules/custom_words.js";
-import { CHAT_WORDS, type ChatWords } from "./words.js";
+import { checkedLabels } from "./rules/custom_labels.js";
+import { CHAT_LABELS, type ChatLabels } from "./labels.js";
 
 /** The props that {@link Chat} and {@link ConversationList} share. */
 export interface ChatAppearance {
@@ -13,7 +13,7 @@ export interface ChatAppearance {
    * Overrides any of the default English strings, including how users' names are displayed. If an entry throws or does
    * not produce a string, a warning is logged and the default is used.
    */
-  readonly words?: Partial<ChatWords> | undefined;
+  readonly labels?: Partial<ChatLabels> | undefined;
   /**
    * The language tag used to format times, sizes and lists, such as `de-CH`. If it is missing or invalid, the browser's
    * locale is used.
@@ -45,7 +45,7 @@ function checkedLocales(locale: string | undefined, onInvalid: OnInvalid): strin
 }
 
 export class Presenter {
-  readonly words: ChatWords;
+  readonly labels: ChatLabels;
   readonly #locales: string[];
   readonly #onInvalid: OnInvalid;
   readonly #lists: Intl.ListFormat;
@@ -54,8 +54,8 @@ export class Presenter {
   readonly #times: Partial<Record<keyof typeof DATE_PARTS, Intl.DateTimeFormat>> = {};
   readonly #sizes: Partial<Record<"kilobyte" | "megabyte", Intl.NumberFormat>> = {};
 
-  constructor({ words, locale }: ChatAppearance, today: Date, onInvalid: OnInvalid) {
-    this.words = checkedWords(CHAT_WORDS, words, onInvalid);
+  constructor({ labels, locale }: ChatAppearance, today: Date, onInvalid: OnInvalid) {
+    this.labels = checkedLabels(CHAT_LABELS, labels, onInvalid);
     this.#locales = checkedLocales(locale, onInvalid);
     this.#onInvalid = onInvalid;
     this.#today = today;
@@ -67,8 +67,8 @@ export class Presenter {
    * hidden characters and prevents anyone from posing as "You".
    */
   name(party: Party): string {
-    const name = this.words.party(party);
-    return markHidden(name === this.words.you ? party : name);
+    const name = this.labels.party(party);
+    return markHidden(name === this.labels.you ? party : name);
   }
 
   list(names: readonly string[]): string {
@@ -83,7 +83,7 @@ export class Presenter {
   shortList<Item>(items: readonly Item[], nameOf: (item: Item) => string): string {
     if (items.length <= NAMES_MAX) return this.list(items.map(nameOf));
     const named = items.slice(0, NAMES_MAX - 1).map(nameOf);
-    return this.list([...named, this.words.others(items.length - named.length)]);
+    return this.list([...named, this.labels.others(items.length - named.length)]);
   }
 
   someNames(parties: readonly Party[]): string {

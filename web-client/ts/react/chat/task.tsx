@@ -57,7 +57,7 @@ export interface Task {
   cancel(): void;
 }
 
-export function useTask({ words }: Presenter): Task {
+export function useTask({ labels }: Presenter): Task {
   const [state, setState] = useState<"idle" | "busy" | { error: unknown }>("idle");
   const running = useRef<AbortController | undefined>(undefined);
   const cancel = (): void => running.current?.abort();
@@ -75,6 +75,6 @@ export function useTask({ words }: Presenter): Task {
       (error: unknown) => end(signal.aborted ? "idle" : { error }),
     );
   }
-  const failure = typeof state === "object" ? words.error(state.error) : undefined;
+  const failure = typeof state === "object" ? labels.error(state.error) : undefined;
   return { isBusy: state === "busy", failure, run, cancel };
 }

@@ -7,8 +7,11 @@ import { type ChatAppearance, Presenter } from "./presenter.js";
  * Returns a `Presenter` that is memoised until the strings, the locale or the date change, so that unchanged posts are
  * not re-rendered.
  */
-export function usePresenter({ words, locale }: ChatAppearance): Presenter {
+export function usePresenter({ labels, locale }: ChatAppearance): Presenter {
   const onInvalid = useOnInvalid();
   const today = new Date().setHours(0, 0, 0, 0);
-  return useMemo(() => new Presenter({ words, locale }, new Date(today), onInvalid), [words, locale, today, onInvalid]);
+  return useMemo(
+    () => new Presenter({ labels, locale }, new Date(today), onInvalid),
+    [labels, locale, today, onInvalid],
+  );
 }

@@ -40,7 +40,7 @@ function Thumbnail({ file, show }: ThumbnailProps): ReactNode {
       <button
         type="button"
         className="conclave-thumbnail"
-        aria-label={`${show.words.enlarge} ${name}`}
+        aria-label={`${show.labels.enlarge} ${name}`}
         aria-haspopup="dialog"
         // Ignore the second click of a double click, because the first may have just closed the viewer.
         onClick={({ detail }) => detail < 2 && setState("enlarged")}
@@ -60,7 +60,7 @@ interface AttachmentsProps {
 }
 
 export function Attachments({ files, onChange, show }: AttachmentsProps): ReactNode {
-  const { words } = show;
+  const { labels } = show;
   return files.map((file, index) => (
     <FileCard
       key={keyOf(file)}
@@ -69,7 +69,7 @@ export function Attachments({ files, onChange, show }: AttachmentsProps): ReactN
       show={show}
     >
       <Button
-        label={words.remove}
+        label={labels.remove}
         icon="close"
         subject={safeFileName(file.name)}
         onPress={() => onChange(files.filter((_, at) => at !== index))}

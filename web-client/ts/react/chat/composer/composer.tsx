@@ -46,7 +46,7 @@ interface ComposerProps extends SenderProps {
 
 export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerProps): ReactNode {
   const { address, writing, getShown, send, onSubmit, attachRef, autoFocus, show } = props;
-  const { words } = show;
+  const { labels } = show;
   const [draft, store] = useSavedDraft(address);
   const [refusals, setRefusals] = useState<Refusals | undefined>(undefined);
   const field = useRef<HTMLTextAreaElement>(null);
@@ -112,12 +112,12 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
       </div>
       {/* These hints are outside the scrolling list of unsent posts and attachments, where they could scroll out of
           view. */}
-      {draft.files.length > 1 && <p className="conclave-hint">{words.attached(draft.files.length)}</p>}
-      {draft.files.some(mayHaveLocation) && <p className="conclave-hint">{words.sentUnchanged}</p>}
+      {draft.files.length > 1 && <p className="conclave-hint">{labels.attached(draft.files.length)}</p>}
+      {draft.files.some(mayHaveLocation) && <p className="conclave-hint">{labels.sentUnchanged}</p>}
       {refusals && <RefusedFiles refusals={refusals} show={show} />}
-      {draft.isTooLong && <Alert text={words.tooLong} />}
+      {draft.isTooLong && <Alert text={labels.tooLong} />}
       <div className="conclave-field">
-        <button type="button" aria-label={words.attach} title={words.attach} onClick={() => picker.current?.click()}>
+        <button type="button" aria-label={labels.attach} title={labels.attach} onClick={() => picker.current?.click()}>
           <Icon name="attach" />
         </button>
         <input
@@ -136,9 +136,9 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           value={draft.text}
           rows={1}
           dir="auto"
-          placeholder={words.placeholder}
+          placeholder={labels.placeholder}
           enterKeyHint="enter"
-          aria-label={words.message}
+          aria-label={labels.message}
           aria-invalid={draft.isTooLong}
           onChange={({ target }) => store.edit({ text: target.value }, getShown())}
           onPaste={onPaste}
@@ -152,7 +152,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
         <button
           type="button"
           className="conclave-primary"
-          aria-label={words.send}
+          aria-label={labels.send}
           aria-disabled={writing !== "open" || !draft.canSubmit}
           // Keep the focus in the field, so that a phone's keyboard stays open.
           onMouseDown={(event) => event.preventDefault()}

@@ -12,14 +12,14 @@ interface RefusedFilesProps {
 }
 
 export function RefusedFiles({ refusals, show }: RefusedFilesProps): ReactNode {
-  const { words } = show;
+  const { labels } = show;
   const advice: Record<RefusalReason, string> = {
-    folder: words.noFolders,
-    "too-large": words.fileSizeLimit(show.size(FILE_BYTES_MAX)),
-    "too-many": words.fileCountLimit(ATTACHMENTS_MAX),
+    folder: labels.noFolders,
+    "too-large": labels.fileSizeLimit(show.size(FILE_BYTES_MAX)),
+    "too-many": labels.fileCountLimit(ATTACHMENTS_MAX),
   };
   return Array.from(refusals, ([reason, files]) => {
-    const refused = words.notAttached(show.shortList(files, ({ name }) => safeFileName(name)));
+    const refused = labels.notAttached(show.shortList(files, ({ name }) => safeFileName(name)));
     return <Alert key={reason} text={`${refused} ${advice[reason]}`} />;
   });
 }

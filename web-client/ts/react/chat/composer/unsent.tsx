@@ -18,28 +18,28 @@ interface UnsentProps {
   readonly show: Presenter;
 }
 
-function Controls({ post: { state, reply }, onCancel, onRetry, onEdit, show: { words } }: UnsentProps): ReactNode {
+function Controls({ post: { state, reply }, onCancel, onRetry, onEdit, show: { labels } }: UnsentProps): ReactNode {
   if (state.kind === "sending")
     return (
       <>
-        <progress aria-label={words.sending} value={state.uploaded} />
-        <Button label={words.cancel} onPress={onCancel} />
+        <progress aria-label={labels.sending} value={state.uploaded} />
+        <Button label={labels.cancel} onPress={onCancel} />
       </>
     );
-  const takeBack = <Button label={reply ? words.remove : words.edit} onPress={onEdit} />;
+  const takeBack = <Button label={reply ? labels.remove : labels.edit} onPress={onEdit} />;
   // The endpoint closed in the middle of the call. A retry could duplicate the post, so the user must first check
   // whether it was sent.
   if (hasCode(state.error, "delivery-pending"))
     return (
       <>
-        <Alert text={words.maybeSent} />
+        <Alert text={labels.maybeSent} />
         {takeBack}
       </>
     );
   return (
     <>
-      <Alert text={`${words.notSent} ${words.error(state.error)}`} />
-      {onRetry && <Button label={words.retry} onPress={onRetry} />}
+      <Alert text={`${labels.notSent} ${labels.error(state.error)}`} />
+      {onRetry && <Button label={labels.retry} onPress={onRetry} />}
       {takeBack}
     </>
   );
@@ -50,7 +50,7 @@ export function Unsent(props: UnsentProps): ReactNode {
   return (
     <div className="conclave-unsent" data-state={state.kind}>
       {reply && (
-        <p className="conclave-hint">{props.show.words.inReplyTo(reply.to.entry && reply.to.entry.position + 1)}</p>
+        <p className="conclave-hint">{props.show.labels.inReplyTo(reply.to.entry && reply.to.entry.position + 1)}</p>
       )}
       {text !== "" && <p dir="auto">{text}</p>}
       {files.map((file, index) => (

@@ -149,7 +149,7 @@ const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, show
       <div className="conclave-card">
         <div>{drawn}</div>
         <details>
-          <summary ref={summary}>{show.words.signedData}</summary>
+          <summary ref={summary}>{show.labels.signedData}</summary>
           {json}
         </details>
       </div>
@@ -183,7 +183,7 @@ export function QuotedText({
   return (
     <>
       <div dir="auto">{text}</div>
-      {isShortened && <strong>{show.words.shortened}</strong>}
+      {isShortened && <strong>{show.labels.shortened}</strong>}
     </>
   );
 }

@@ -33,15 +33,15 @@ interface DisplayProps {
 }
 
 function Quote({ row: { quotation }, members, onGoTo, show }: DisplayProps): ReactNode {
-  const { words } = show;
-  if (quotation === "not-shown") return <p className="conclave-quote">{words.replyNotShown}</p>;
+  const { labels } = show;
+  if (quotation === "not-shown") return <p className="conclave-quote">{labels.replyNotShown}</p>;
   if (quotation === undefined || quotation.isRightAbove) return null;
   const author = members.find(({ agent }) => agent === quotation.author);
   return (
     <blockquote className="conclave-quote">
       <button type="button" onClick={() => onGoTo(quotation.hash)}>
-        <u>{words.inReplyTo(quotation.number)}</u>{" "}
-        {author?.isOwn ? <b>{words.you}</b> : <Names parties={[author?.party ?? quotation.author]} show={show} />}
+        <u>{labels.inReplyTo(quotation.number)}</u>{" "}
+        {author?.isOwn ? <b>{labels.you}</b> : <Names parties={[author?.party ?? quotation.author]} show={show} />}
       </button>
       <QuotedText quotation={quotation} show={show} />
     </blockquote>
@@ -58,7 +58,7 @@ export function Display(props: DisplayProps): ReactNode {
   const formatsText = useContext(RenderTextContext) !== undefined;
   // Deduplicate the post's warnings by their text, because different kinds of spoofing (`disguise` marks) can have the
   // same wording.
-  const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, author), mark]));
+  const marks = new Map(row.marks.map((mark) => [show.labels.mark(mark, author), mark]));
   return (
     <>
       <div className="conclave-bubble" data-hash={row.hash}>
@@ -74,7 +74,7 @@ export function Display(props: DisplayProps): ReactNode {
       ))}
       {row.isRetired && (
         <p className="conclave-caution" data-mark="retired">
-          {show.words.fromRetired}
+          {show.labels.fromRetired}
         </p>
       )}
     </>

@@ -8,7 +8,7 @@ import { drawEnlargedPicture, drawPicture } from "../../../evidence/draw_picture
 import type { PictureCheck } from "../../../rules/content/picture.js";
 import { useStableCallback } from "../../use_stable_callback.js";
 import { fitsIn, needsRedraw, type Pixels } from "../rules/pictures.js";
-import type { ChatWords } from "../words.js";
+import type { ChatLabels } from "../labels.js";
 
 /**
  * The debounce delay for redraws, such as while the user resizes the window. Each redraw decodes the whole file again.
@@ -18,9 +18,9 @@ const REDRAW_DELAY_MS = 100;
 /** The reason why a picture cannot be shown. Only a failed download is worth retrying. */
 export type Failure = Exclude<PictureCheck, "picture"> | { readonly error: unknown };
 
-export function failureText(failure: Failure, words: ChatWords): string {
-  if (failure === "too-large") return words.pictureTooLarge;
-  return typeof failure === "string" ? words.noPicture : words.error(failure.error);
+export function failureText(failure: Failure, labels: ChatLabels): string {
+  if (failure === "too-large") return labels.pictureTooLarge;
+  return typeof failure === "string" ? labels.noPicture : labels.error(failure.error);
 }
 
 /**

@@ -45,7 +45,7 @@ export function FileCard({ file, isCaption, thumbnail, note, children, show }: F
           {safeFileName(file.name)}
         </bdi>
         {/* The size has its own line, because a name could imitate whatever follows it. */}
-        <small>{isCaption ? show.words.pictureSize(size) : size}</small>
+        <small>{isCaption ? show.labels.pictureSize(size) : size}</small>
         {!COMMON_TYPE.test(file.type) && <small translate="no">{file.type}</small>}
         {note}
       </span>
@@ -88,10 +88,10 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: P
         show={show}
       >
         {isBusy ? (
-          <Button label={show.words.cancel} icon={isPicture ? "close" : undefined} subject={name} onPress={cancel} />
+          <Button label={show.labels.cancel} icon={isPicture ? "close" : undefined} subject={name} onPress={cancel} />
         ) : (
           <Button
-            label={show.words.download}
+            label={show.labels.download}
             icon={isPicture ? "download" : undefined}
             subject={name}
             onPress={() => run(download)}

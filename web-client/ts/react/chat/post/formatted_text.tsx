@@ -39,7 +39,7 @@ export function FormattedText({ row, index, show, children }: FormattedTextProps
       <div className="conclave-formatted">
         <div dir="auto">{drawn}</div>
         <details>
-          <summary>{show.words.signedText}</summary>
+          <summary>{show.labels.signedText}</summary>
           {children}
         </details>
       </div>

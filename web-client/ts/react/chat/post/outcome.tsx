@@ -28,6 +28,6 @@ interface OutcomeProps {
 
 export function OutcomeText({ row, facts, show }: OutcomeProps): ReactNode {
   const outcome = outcomeOf(row, facts, useIsOverdue(row));
-  if ("members" in outcome) return show.words[outcome.kind](show.someNames(outcome.members));
-  return show.words[outcome.kind];
+  if ("members" in outcome) return show.labels[outcome.kind](show.someNames(outcome.members));
+  return show.labels[outcome.kind];
 }

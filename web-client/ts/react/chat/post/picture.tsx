@@ -46,7 +46,7 @@ interface PictureProps {
 }
 
 export function Picture({ file, isAsked, onAsk, show }: PictureProps): ReactNode {
-  const { words } = show;
+  const { labels } = show;
   const endpoint = useEndpoint();
   const [frame, setFrame] = useState<HTMLElement | null>(null);
   const [failure, setFailure] = useState<Failure | undefined>(undefined);
@@ -72,23 +72,23 @@ export function Picture({ file, isAsked, onAsk, show }: PictureProps): ReactNode
     if (failure !== undefined)
       return (
         <>
-          <p>{failureText(failure, words)}</p>
-          {typeof failure === "object" && button(words.retry)}
+          <p>{failureText(failure, labels)}</p>
+          {typeof failure === "object" && button(labels.retry)}
         </>
       );
-    if (source === undefined) return button(words.showPicture);
+    if (source === undefined) return button(labels.showPicture);
     const queued: PictureSource = (signal, draw) => loads.run(signal, () => source(signal, draw));
     return (
       <button
         type="button"
         className="conclave-enlarge"
-        aria-label={`${words.enlarge} ${name}`}
+        aria-label={`${labels.enlarge} ${name}`}
         aria-haspopup="dialog"
         onClick={({ detail }) => detail < 2 && setIsEnlarged(true)}
       >
         {isNear && (
           <Drawing source={queued} name={name} onFailure={setFailure}>
-            {words.loading}
+            {labels.loading}
           </Drawing>
         )}
       </button>

@@ -42,7 +42,7 @@ interface PostProps {
 
 function Time({ row, show }: Pick<PostProps, "row" | "show">): ReactNode {
   const { time, claimed } = timesOf(row);
-  const claim = claimed === undefined ? undefined : show.words.authorsDate(show.time(claimed));
+  const claim = claimed === undefined ? undefined : show.labels.authorsDate(show.time(claimed));
   if (time === undefined) return claim !== undefined && <span className="conclave-time">{claim}</span>;
   const text = claim === undefined ? show.time(time) : `${show.time(time)} (${claim})`;
   return (
@@ -59,11 +59,11 @@ interface SignerCountProps extends Pick<PostProps, "members" | "show"> {
 
 /** Renders one circle per member, filled once that member has signed or stored the post, depending on `kind`. */
 function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode {
-  const nameOf = ({ party, isOwn }: Signer): string => (isOwn ? show.words.you : show.name(party));
-  const title = show.words[`${kind}By`](show.list(members.filter(({ agent }) => done.includes(agent)).map(nameOf)));
+  const nameOf = ({ party, isOwn }: Signer): string => (isOwn ? show.labels.you : show.name(party));
+  const title = show.labels[`${kind}By`](show.list(members.filter(({ agent }) => done.includes(agent)).map(nameOf)));
   return (
     <span role="img" title={title} aria-label={title}>
-      <span>{show.words[kind]}</span>
+      <span>{show.labels[kind]}</span>
       {members.length > CIRCLES_MAX
         ? `${done.length}/${members.length}`
         : members.map((one) => (
@@ -81,7 +81,7 @@ function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode
 /** Renders one post. It is memoised, so a new signature re-renders only the row that it affects. */
 export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps): ReactNode {
   const { row, continues, isLast, members, scroller, renderDetails, show } = props;
-  const { words } = show;
+  const { labels } = show;
   const text = useDescribedText(row);
   const [isOpen, setIsOpen] = useState(false);
   const item = useRef<HTMLLIElement>(null);
@@ -101,9 +101,9 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
       data-continues={continues || undefined}
     >
       <Avatar name={show.name(row.from)} />
-      <div className="conclave-author">{row.mine ? words.you : <Names parties={[row.from]} show={show} />}</div>
+      <div className="conclave-author">{row.mine ? labels.you : <Names parties={[row.from]} show={show} />}</div>
       <Display row={row} members={members} onGoTo={props.onGoTo} show={show} />
-      {props.isChanged && <p className="conclave-alert">{words.changed}</p>}
+      {props.isChanged && <p className="conclave-alert">{labels.changed}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
         <summary className="conclave-receipt" tabIndex={isLast ? 0 : -1}>
           <span
@@ -117,7 +117,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
               <OutcomeText row={row} facts={props.outcomeFacts} show={show} />
             </span>
           </span>
-          {row.entry && <span aria-live="off">{words.number(row.entry.position + 1)}</span>}
+          {row.entry && <span aria-live="off">{labels.number(row.entry.position + 1)}</span>}
           <span className="conclave-steps" aria-live="off">
             <SignerCount kind="signed" done={signed} members={members} show={show} />
             <SignerCount kind="stored" done={stored} members={members} show={show} />
@@ -125,7 +125,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
         </summary>
         {isOpen && quorum !== undefined && (
           <div className="conclave-quorum" aria-live="off">
-            {words.quorum(quorum, members.length)}
+            {labels.quorum(quorum, members.length)}
           </div>
         )}
         {isOpen && (

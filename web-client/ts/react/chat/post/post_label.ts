@@ -18,20 +18,20 @@ const FILES_MAX = 3;
  * is truncated separately, so it can never crowd out a file or a warning.
  */
 export function labelOf(row: Row, isChanged: boolean, show: Presenter): string {
-  const { words } = show;
+  const { labels } = show;
   const { quotation } = row;
-  const tag = words.tag(row.from);
-  const author = row.mine ? words.you : `${show.name(row.from)}${tag ? ` (${tag})` : ""}`;
+  const tag = labels.tag(row.from);
+  const author = row.mine ? labels.you : `${show.name(row.from)}${tag ? ` (${tag})` : ""}`;
   const text = shortenedText(row.text, TEXT_LENGTH_MAX);
   const files = row.parts.filter((part) => part.kind === "file");
   const sentences = [
     text,
     ...files.slice(0, FILES_MAX).map(({ name, file }) => `${name}, ${show.size(file.size)}`),
-    (text !== row.text || files.length > FILES_MAX) && words.shortened,
-    quotation === "not-shown" ? words.replyNotShown : quotation && words.inReplyTo(quotation.number),
-    ...new Set(row.marks.map((mark) => words.mark(mark, row.mine ? undefined : show.name(row.from)))),
-    row.isRetired && words.fromRetired,
-    isChanged && words.changed,
+    (text !== row.text || files.length > FILES_MAX) && labels.shortened,
+    quotation === "not-shown" ? labels.replyNotShown : quotation && labels.inReplyTo(quotation.number),
+    ...new Set(row.marks.map((mark) => labels.mark(mark, row.mine ? undefined : show.name(row.from)))),
+    row.isRetired && labels.fromRetired,
+    isChanged && labels.changed,
   ];
   return `${author}: ${sentences.flatMap((sentence) => (sentence ? withPause(sentence) : [])).join(" ")}`;
 }

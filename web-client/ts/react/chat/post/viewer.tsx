@@ -17,7 +17,7 @@ interface ViewerProps {
   readonly show: Presenter;
 }
 
-export function Viewer({ source, name, onClose, show: { words } }: ViewerProps): ReactNode {
+export function Viewer({ source, name, onClose, show: { labels } }: ViewerProps): ReactNode {
   const dialog = useRef<HTMLDialogElement>(null);
   const [failure, setFailure] = useState<Failure | undefined>(undefined);
   const nameId = useId();
@@ -58,19 +58,19 @@ export function Viewer({ source, name, onClose, show: { words } }: ViewerProps):
         <bdi id={nameId} dir="ltr" translate="no">
           {name}
         </bdi>
-        <Button label={words.close} icon="close" onPress={close} />
+        <Button label={labels.close} icon="close" onPress={close} />
       </div>
       <div className="conclave-viewer-frame">
         {failure === undefined ? (
           <Drawing source={source} name={name} isEnlarged onFailure={setFailure}>
-            <p>{words.loading}</p>
+            <p>{labels.loading}</p>
           </Drawing>
         ) : (
-          <p role="alert">{failureText(failure, words)}</p>
+          <p role="alert">{failureText(failure, labels)}</p>
         )}
       </div>
       <p id={captionId} dir="auto">
-        {words.picture}
+        {labels.picture}
       </p>
     </dialog>
   );

@@ -4,7 +4,7 @@
  */
 import type { ConversationSummary } from "../../../conversations/rules/types.js";
 
-/** The status of an item in the conversation list. Each value is also the key of its label in `ChatWords`. */
+/** The status of an item in the conversation list. Each value is also the key of its label in `ChatLabels`. */
 type LineStatus = "hasUnsent" | "isEnded" | "earlierDevice" | "isNeedingYou" | "isInvitation";
 
 interface LineFacts {

@@ -55,7 +55,7 @@ export interface ChatFacts {
 
 /**
  * A banner shown above the message field. Each `kind` except `error` is also the key of the banner's text in
- * `ChatWords`.
+ * `ChatLabels`.
  */
 export type Notice =
   | { readonly kind: "error"; readonly error: Error; readonly canRetry: boolean }

@@ -21,7 +21,7 @@ export const overdueInMs = (now: number, since = now): number => Math.max(Math.m
 
 /**
  * A post's progress towards certification, as shown to the user. Each `kind` is also the key of its text in
- * `ChatWords`.
+ * `ChatLabels`.
  */
 export type Outcome =
   | { readonly kind: "sending" | "notLeft" | "sent" | "needsYou" | "certified" | "failed" }

@@ -32,7 +32,7 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
   const renderAfter = useGuarded("renderAfter", props.renderAfter);
   const { rows, hasOlder, isLoading, error } = view;
   const { scroller } = reading;
-  const { words } = show;
+  const { labels } = show;
   const members = useMemo((): Signer[] => {
     const all = view.members.map((one) => ({ agent: one.agent, party: partyOfMember(one), isOwn: one.agent === own }));
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
@@ -58,8 +58,8 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
     const isFirstNew = row.key === reading.firstNew;
     return (
       <Fragment key={row.key}>
-        {row.followsGap && <li className="conclave-gap">{words.gap}</li>}
-        {isFirstNew && <li className="conclave-first-new">{words.firstNew}</li>}
+        {row.followsGap && <li className="conclave-gap">{labels.gap}</li>}
+        {isFirstNew && <li className="conclave-first-new">{labels.firstNew}</li>}
         <PostItem
           row={row}
           isChanged={view.changedRows.includes(row.key)}
@@ -109,13 +109,13 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
         tabIndex={0}
         onKeyDown={onEndKey}
         aria-busy={isLoading || reading.isLoadingUnread}
-        aria-label={words.posts}
-        aria-description={words.postsKeys}
+        aria-label={labels.posts}
+        aria-description={labels.postsKeys}
       >
         <div>
-          {hasOlder && <Button label={words.older} onPress={andFocus(() => void view.loadOlder())} />}
+          {hasOlder && <Button label={labels.older} onPress={andFocus(() => void view.loadOlder())} />}
           {!hasOlder && !error && view.unregistered.length === 0 && (
-            <p className="conclave-hint">{isLoading ? words.loading : words.beginning}</p>
+            <p className="conclave-hint">{isLoading ? labels.loading : labels.beginning}</p>
           )}
           <ol className="conclave-items" onKeyDown={onKeyDown}>
             {items}
@@ -123,7 +123,7 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
         </div>
       </div>
       {reading.unseenBelow > 0 && (
-        <Button label={words.newPosts(reading.unseenBelow)} onPress={andFocus(() => scroller?.follow())} isPrimary />
+        <Button label={labels.newPosts(reading.unseenBelow)} onPress={andFocus(() => scroller?.follow())} isPrimary />
       )}
     </div>
   );

@@ -1,7 +1,7 @@
 // Small components and helpers shared across the app.
 
 import { type AgentAddress, ConclaveError } from "@conclave/client";
-import { CHAT_WORDS, useEndpoint } from "@conclave/client/react";
+import { CHAT_LABELS, useEndpoint } from "@conclave/client/react";
 import { type ComponentProps, useEffect, useState } from "react";
 
 /**
@@ -11,7 +11,7 @@ import { type ComponentProps, useEffect, useState } from "react";
 export function messageOf(error: unknown, advice = "Try again later."): string {
   if (error instanceof ConclaveError && ["network-unavailable", "unavailable"].includes(error.code))
     return `The service is currently unavailable. ${advice}`;
-  if (error instanceof ConclaveError && error.code === "unauthenticated") return CHAT_WORDS.error(error);
+  if (error instanceof ConclaveError && error.code === "unauthenticated") return CHAT_LABELS.error(error);
   return error instanceof Error ? error.message : String(error);
 }
 

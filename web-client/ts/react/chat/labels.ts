@@ -17,7 +17,7 @@ import { describeError } from "../../rules/util/foreign_error.js";
  *
  * @beta
  */
-export interface ChatWords {
+export interface ChatLabels {
   /** Returns the display name of a user or agent. Defaults to its id. Different parties must get different names. */
   readonly party: (party: Party) => string;
   /**
@@ -390,9 +390,9 @@ function markText(mark: PostMark, name: string | undefined): string {
 
 /**
  * The chat's default English strings. Use them to match its wording elsewhere in your app, as in
- * `CHAT_WORDS.error(error)`.
+ * `CHAT_LABELS.error(error)`.
  */
-export const CHAT_WORDS: ChatWords = {
+export const CHAT_LABELS: ChatLabels = {
   party: (party) => party.slice(party.indexOf(":") + 1),
   tag: (party) => (isAgent(party) ? "agent" : undefined),
   you: "You",
