@@ -129,7 +129,7 @@ test("a card that a liar has swapped takes no reply", async (t) => {
   const page = draw(t, "agent:liar");
   const { reply } = await page.whenOpen(5);
   await liar.certify(ann.address, [{ postId, content: [data({ price: 50 })] }]);
-  await page.find("[data-kind=changedAbove]");
+  await page.find("[data-kind=postsChanged]");
   await page.find("output", "50");
   // When a later card takes replies, the first half second of this one is over too.
   await using dora = await Endpoint.open(optionsOf("dora"));

@@ -82,7 +82,7 @@ async function assertSays(name, address, expected) {
   await using endpoint = await open(name);
   const page = document.createElement("div");
   const app = createRoot(page);
-  const props = { address, locale: "en-GB", labels: { party: (party) => /:(\w+)/.exec(party)[1] } };
+  const props = { address, locale: "en-GB", labels: { displayName: (party) => /:(\w+)/.exec(party)[1] } };
   app.render(
     createElement(ConclaveProvider, { endpoint }, createElement(Chat, props), createElement(ConversationList, props)),
   );

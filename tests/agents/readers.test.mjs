@@ -354,7 +354,7 @@ test("the chat draws a line in place of a hidden post, and warns before she writ
   const chat = await rendered(
     Chat,
     { address: phone.address },
-    (page) => page.querySelector("[data-kind=belowGap]") && page,
+    (page) => page.querySelector("[data-kind=postsNotShown]") && page,
   );
   assert.match(chat.querySelector(".conclave-gap + .conclave-post").textContent, /Who is there/);
 });
@@ -392,7 +392,7 @@ test("the chat's button loads a buried post, and its warning goes", async (t) =>
   assert.equal(view.get().gap, "unread");
   let before;
   const chat = await rendered(Chat, { address: cem.address }, (page) => {
-    const button = page.querySelector("[data-kind=buried] button");
+    const button = page.querySelector("[data-kind=olderUnreadPosts] button");
     if (button === null) return before && page;
     // The notice also shows while the chat is loading pages by itself.
     if (page.querySelectorAll("[data-status=certified]").length < texts.length - 1) return undefined;
@@ -415,7 +415,7 @@ test("the chat does not say that a conversation with an unknown agent begins", a
   const chat = await rendered(
     Chat,
     { address: "agent:mistyped" },
-    (page) => page.querySelector("[data-kind=unregistered]") && page,
+    (page) => page.querySelector("[data-kind=agentsNotFound]") && page,
   );
   assert.doesNotMatch(chat.textContent, /starts here/);
 });
@@ -473,7 +473,7 @@ test("the chat offers a new conversation with a member who has moved, in which t
   const props = { address, onSelect: (next) => (selected = next) };
   const parts = [Chat, ConversationList].map((component) => createElement(component, props));
   app.render(createElement(ConclaveProvider, { endpoint: dana }, ...parts));
-  const notice = await until("the offer", () => page.querySelector("[data-kind=moved]"));
+  const notice = await until("the offer", () => page.querySelector("[data-kind=membersSwitchedDevice]"));
   assert.match(notice.textContent, /eva.? switched to a different device.*cannot be withdrawn/);
   assert.doesNotMatch(page.textContent, /Previous device/);
   assert.doesNotMatch(page.textContent, /Keep this page open/);

@@ -205,7 +205,7 @@ describe("a chat in an app's page", () => {
   for (const [language, word] of Object.entries({ Persian: "پیشنهاد", English: "Proposal" }))
     check(`a long ${language} post, name and file name show their start, on a page of either direction`, async () => {
       const long = `${word} `.repeat(12).trim();
-      await page.evaluate((name) => window.draw({ labels: { party: () => name } }), long);
+      await page.evaluate((name) => window.draw({ labels: { displayName: () => name } }), long);
       const file = await ben.attach(new File(["x"], `${long} ${language}.pdf`));
       for (const [content, text] of [
         [`${long}!`, `${word}!`],
@@ -373,10 +373,10 @@ describe("a chat in an app's page", () => {
 
   check("a wrong label or locale gives the default, and one warning for all renders", async () => {
     for (let render = 0; render < 3; render++)
-      await page.evaluate(() => window.draw({ labels: { party: () => undefined }, locale: "de_CH" }));
+      await page.evaluate(() => window.draw({ labels: { displayName: () => undefined }, locale: "de_CH" }));
     await page.getByRole("heading", { name: "ben" }).waitFor();
     const warnings = await page.evaluate(() => window.warnings.join("\n"));
-    assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["locale", "labels.party"]);
+    assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["locale", "labels.displayName"]);
   });
 
   check("a sent text stays in sight until it has a row", async () => {

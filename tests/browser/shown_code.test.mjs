@@ -316,8 +316,8 @@ describe("the code that we show", () => {
     // A part asks for its labels each time that it renders.
     const imports = `import { Chat, ConclaveProvider, ConversationList, useConversations } from "@conclave/client/react";
       const labels = {
-        party: (party) => (party === "agent:idle" && count("other line"), party),
-        authorsDate: () => (count("old post"), "long ago"),
+        displayName: (party) => (party === "agent:idle" && count("other line"), party),
+        claimedTime: () => (count("old post"), "long ago"),
       };
       function Page() {
         useConversations();

@@ -220,8 +220,8 @@ describe("a dispute in the deal room", () => {
     await laptop.ann.goto(room);
     await say(laptop.ann, "Hello again.", "sent");
     await say(laptop.ann, "A sign for 90 EUR?", "sent");
-    await noticeOf(laptop.ann, "awaited", BEN);
-    await noticeOf(laptop.ann, "awaited", /need to be online again/);
+    await noticeOf(laptop.ann, "waitingForMembers", BEN);
+    await noticeOf(laptop.ann, "waitingForMembers", /need to be online again/);
     await hasMovedTo(1);
 
     // Tuesday: Ben has only his phone, and Ann follows him there.
@@ -229,7 +229,7 @@ describe("a dispute in the deal room", () => {
     await phone.ben.getByRole("button", { name: "Continue here" }).waitFor();
     await glance(phone.ben);
     await laptop.ann.reload();
-    await noticeOf(laptop.ann, "moved", BEN);
+    await noticeOf(laptop.ann, "membersSwitchedDevice", BEN);
     await press(laptop.ann, "Start a new conversation");
     await laptop.ann.getByRole("region", { name: "The conversation so far" }).waitFor();
     await say(laptop.ann.locator("main > .conclave-chat"), "Are you on your phone?", "sent");
@@ -254,7 +254,7 @@ describe("a dispute in the deal room", () => {
     await phone.ann.goto(room);
     await press(phone.ann, "Continue here");
     await say(phone.ann, "Is it ready?", "sent");
-    await noticeOf(phone.ann, "awaited", BEN);
+    await noticeOf(phone.ann, "waitingForMembers", BEN);
     await laptop.ben.goto(room);
     await postOf(phone.ann, "Is it ready?", "certified");
     await hasMovedTo(3);

@@ -41,7 +41,7 @@ export class ConversationPane {
       address,
       autoFocus: true,
       verifyUrl: "/verify/",
-      labels: { ...labelsFor(endpoint.name), ...(experiments && { beginning: PLAYGROUND }) },
+      labels: { ...labelsFor(endpoint.name), ...(experiments && { conversationStart: PLAYGROUND }) },
       children: <Embedded elements={buttons} />,
       footer: <Embedded elements={this.#footer(experiments)} />,
       renderDetails: (row) => <Proof endpoint={endpoint} address={address} entry={row.entry} />,

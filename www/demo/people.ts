@@ -20,7 +20,7 @@ const tagOf = (name: string): string | undefined => PARTS[roleOf(name) ?? "guest
 
 /** Gives the package's components the same labels and tags. */
 export function labelsFor(own: string): Partial<ChatLabels> {
-  return { party: (party) => labelOf(nameOf(party), own), tag: (party) => tagOf(nameOf(party)) };
+  return { displayName: (party) => labelOf(nameOf(party), own), nameTag: (party) => tagOf(nameOf(party)) };
 }
 
 /** A coloured initial. It is decoration: the name is always given as text too. */

@@ -5,7 +5,7 @@ import { useCallback, useEffect, useEffectEvent, useState } from "react";
 import { api, timeText } from "./api.js";
 
 const LABELS = {
-  party: (party) => (party.startsWith("agent:deal-") ? `Witness ${party.at(-1).toUpperCase()}` : party.replace(/^\w+:/, "")),
+  displayName: (party) => (party.startsWith("agent:deal-") ? `Witness ${party.at(-1).toUpperCase()}` : party.replace(/^\w+:/, "")),
 };
 
 const titleOf = ({ begunAt }) => `Conversation started on ${timeText(begunAt)}`;

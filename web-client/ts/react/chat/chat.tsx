@@ -115,7 +115,7 @@ export function Chat(props: ChatProps): ReactNode {
     <div ref={withStyles} className={`conclave-chat ${className}`} {...handlers}>
       {address === undefined || address === null ? (
         <div className="conclave-choose">
-          {error ? <Alert text={labels.error(error)} /> : labels.choose}
+          {error ? <Alert text={labels.error(error)} /> : labels.chooseConversation}
           {children}
         </div>
       ) : (
@@ -131,7 +131,7 @@ export function Chat(props: ChatProps): ReactNode {
       )}
       {effect && (
         <div className="conclave-drop" data-effect={effect}>
-          <span>{effect === "copy" ? labels.dropHere : labels.noDrop}</span>
+          <span>{effect === "copy" ? labels.dropHere : labels.cannotDropFiles}</span>
         </div>
       )}
     </div>

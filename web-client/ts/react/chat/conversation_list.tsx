@@ -122,7 +122,7 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
           {status === undefined ? time && show.time(time) : <b>{labels[status]}</b>}
         </span>
         <span className="conclave-last">
-          {last?.isRetired && <b className="conclave-caution">{labels.isRetired} </b>}
+          {last?.isRetired && <b className="conclave-caution">{labels.retiredDevicePrefix} </b>}
           <Preview summary={summary} describeData={describeData} show={show} />
         </span>
         {unread > 0 && (

@@ -86,7 +86,9 @@ export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportP
   return (
     <>
       <p>{labels.exported}</p>
-      {unconfirmed.length > 0 && <p className="conclave-caution">{labels.unconfirmed(show.names(unconfirmed))}</p>}
+      {unconfirmed.length > 0 && (
+        <p className="conclave-caution">{labels.exportUnconfirmed(show.names(unconfirmed))}</p>
+      )}
       {!hasTimestamp && <p className="conclave-caution">{labels.noTimestamp}</p>}
       <p>
         {labels.fingerprint} <code translate="no">{fingerprint}</code>
@@ -99,7 +101,7 @@ export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportP
         </a>
         {verifyUrl !== undefined && (
           <a className="conclave-action" href={`${verifyUrl}#${href}`} target="_blank">
-            {labels.check}
+            {labels.verifyExport}
           </a>
         )}
         <Button label={labels.close} onPress={onClose} />

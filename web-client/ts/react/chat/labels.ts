@@ -10,8 +10,8 @@ import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 
 /**
- * The translatable strings of {@link Chat} and {@link ConversationList}. A `name` argument is a result of `party`, and
- * `names` is a formatted list of names, such as "Ann and Ben".
+ * The translatable strings of {@link Chat} and {@link ConversationList}. A `name` argument is a result of
+ * `displayName`, and `names` is a formatted list of names, such as "Ann and Ben".
  *
  * Any release may add, rename or remove keys. TypeScript reports a key that no longer exists.
  *
@@ -19,12 +19,12 @@ import { describeError } from "../../rules/util/foreign_error.js";
  */
 export interface ChatLabels {
   /** Returns the display name of a user or agent. Defaults to its id. Different parties must get different names. */
-  readonly party: (party: Party) => string;
+  readonly displayName: (party: Party) => string;
   /**
    * Returns a small label to show beside a name, or `undefined` for none. By default it labels agents, so that a user
    * cannot pose as one.
    */
-  readonly tag: (party: Party) => string | undefined;
+  readonly nameTag: (party: Party) => string | undefined;
   /** The name shown for the current user. */
   readonly you: string;
   /** Returns the last item of a shortened list of members or files, such as "5 others". `count` is at least 2. */
@@ -49,49 +49,49 @@ export interface ChatLabels {
   /** The text that screen readers announce after the number of unread posts. */
   readonly unread: string;
   /** The status in the conversation list for an invitation from a stranger. */
-  readonly isInvitation: string;
+  readonly statusInvitation: string;
   /** The status in the conversation list for a conversation that has ended because devices were retired. */
-  readonly isEnded: string;
+  readonly statusEnded: string;
   /** The status in the conversation list when a post cannot be certified unless this device is online again. */
-  readonly isNeedingYou: string;
+  readonly statusComeBack: string;
   /**
    * The status in the conversation list when a post could not be stored. The preview still shows the last post that was
    * stored.
    */
-  readonly hasUnsent: string;
+  readonly statusUnsent: string;
   /**
    * The status in the conversation list that distinguishes conversations with the same people. It marks a conversation
    * in which a member has since used another device.
    */
-  readonly earlierDevice: string;
+  readonly statusPreviousDevice: string;
   /** The prefix in the conversation list for the preview of a post from a retired or suspended device. */
-  readonly isRetired: string;
+  readonly retiredDevicePrefix: string;
   /** The preview in the conversation list for a conversation with no posts. */
   readonly noPosts: string;
 
   /** The prompt shown by a chat that has no `address`. */
-  readonly choose: string;
+  readonly chooseConversation: string;
   /** The chat's title while its members are unknown, for example when the conversation is on another device. */
   readonly untitled: string;
   /** The screen reader label of the list of posts. */
   readonly posts: string;
   /** The screen reader description of the keyboard controls in the list of posts. */
-  readonly postsKeys: string;
+  readonly keyboardHelp: string;
   /** The text shown above a conversation's first post. */
-  readonly beginning: string;
+  readonly conversationStart: string;
   /** The label of the button that loads older posts. */
-  readonly older: string;
+  readonly showOlder: string;
   /** The label of the divider above the first unread post. */
-  readonly firstNew: string;
+  readonly unreadDivider: string;
   /** The label of the divider that stands in for posts that are hidden or not loaded yet. */
-  readonly gap: string;
+  readonly gapDivider: string;
   /** Returns the label of the button that scrolls to the newest post. `count` is the number of unseen posts below. */
   readonly newPosts: (count: number) => string;
 
   /** The status of the user's own post just after it is submitted. */
   readonly sending: string;
   /** The status of the user's own post when it is stored on this device but has still not reached the server. */
-  readonly notLeft: string;
+  readonly waitingToSend: string;
   /**
    * The status of an uncertified post, which the members can read but its author can still replace. Also shown when a
    * banner already explains the wait.
@@ -101,25 +101,25 @@ export interface ChatLabels {
    * Returns the status of a post that the named members have not yet signed or stored. With four or more members, the
    * post may not need all of them.
    */
-  readonly waitsFor: (names: string) => string;
+  readonly waitingFor: (names: string) => string;
   /**
    * Returns the status of the user's own post when it is waiting for the named members, and will then need this device
    * to be online.
    */
-  readonly waitsThenNeedsYou: (names: string) => string;
+  readonly waitingThenMustBeOnline: (names: string) => string;
   /**
    * Returns the status of another member's post that is queued behind an earlier post, and will then need its author
    * (`name`) to be online.
    */
-  readonly queued: (name: string) => string;
+  readonly queuedBehindPost: (name: string) => string;
   /** The status of the user's own post when it will need this device to be online once its turn comes. */
-  readonly needsYou: string;
+  readonly mustBeOnline: string;
   /** The status of a post that enough members have signed and stored. */
   readonly certified: string;
   /** The status of a post that will not be certified because a device is retired. */
-  readonly failed: string;
+  readonly certificationFailed: string;
   /** Returns the text in a post's expanded details that says how many members must sign. */
-  readonly quorum: (needed: number, members: number) => string;
+  readonly signaturesNeeded: (needed: number, members: number) => string;
   /** The label beside the members that have signed a post. */
   readonly signed: string;
   /** Returns the tooltip that lists the members that have signed a post. `names` is empty if there are none. */
@@ -129,16 +129,16 @@ export interface ChatLabels {
   /** Returns the tooltip that lists the members that have stored a post. `names` is empty if there are none. */
   readonly storedBy: (names: string) => string;
   /** Returns the text for a post's time that is only the author's unverified claim. */
-  readonly authorsDate: (time: string) => string;
+  readonly claimedTime: (time: string) => string;
   /** Formats a certified post's number. The verification report for an exported history uses the same numbering. */
-  readonly number: (number: number) => string;
+  readonly postNumber: (number: number) => string;
   /**
    * Returns the text that identifies the post that a reply quotes, shown before that post's author. `number` is
    * `undefined` if the quoted post is uncertified.
    */
   readonly inReplyTo: (number: number | undefined) => string;
   /** The note shown after a truncated quotation. */
-  readonly shortened: string;
+  readonly quoteShortened: string;
   /** The label of the toggle that reveals the JSON below a card rendered by the app. */
   readonly signedData: string;
   /** The label of the toggle that reveals the plain text below text formatted by the app. */
@@ -152,12 +152,12 @@ export interface ChatLabels {
    */
   readonly mark: (mark: PostMark, name: string | undefined) => string;
   /** The warning shown when a dishonest author has put this post where the chat previously showed a different one. */
-  readonly changed: string;
+  readonly postReplaced: string;
   /** The warning shown on a post from a retired or suspended device. */
-  readonly fromRetired: string;
+  readonly fromRetiredDevice: string;
 
   /** The screen reader label of the message field. */
-  readonly message: string;
+  readonly messageField: string;
   /** The placeholder in the empty message field. */
   readonly placeholder: string;
   /** The label of the send button. */
@@ -169,7 +169,7 @@ export interface ChatLabels {
   /** The overlay text shown while files are dragged over the chat. */
   readonly dropHere: string;
   /** The overlay text shown while files are dragged over a chat in which the user cannot write. */
-  readonly noDrop: string;
+  readonly cannotDropFiles: string;
   /**
    * Returns the message that lists the files that could not be attached. It is followed by `noFolders`, `fileSizeLimit`
    * or `fileCountLimit`.
@@ -192,7 +192,7 @@ export interface ChatLabels {
   /** The label of the button that saves a file attached to a post. */
   readonly download: string;
   /** The hint shown below the attached files if one is a photo or video, because the chat does not strip metadata. */
-  readonly sentUnchanged: string;
+  readonly metadataWarning: string;
   /**
    * Returns the line below a picture's file name. It tells the reader that the picture and its name are not the post's
    * text.
@@ -201,13 +201,13 @@ export interface ChatLabels {
   /** The screen reader label of a picture that can be enlarged. It is followed by the file's name. */
   readonly enlarge: string;
   /** The caption of an enlarged picture. An animation shows only its first frame. */
-  readonly picture: string;
+  readonly enlargedPictureNote: string;
   /** The label of the button that loads a picture that was not downloaded automatically, such as a stranger's. */
   readonly showPicture: string;
   /** The message shown instead of a picture that has too many pixels. */
   readonly pictureTooLarge: string;
   /** The message shown instead of a corrupt picture, or a file that only claims to be a picture. */
-  readonly noPicture: string;
+  readonly invalidPicture: string;
   /** The label of the button that cancels an upload, a download or an export. */
   readonly cancel: string;
   /** The label of the button that retries a failed action. */
@@ -222,7 +222,7 @@ export interface ChatLabels {
   /** The message shown when the exported file is ready. */
   readonly exported: string;
   /** Returns the warning that the named members were not online to confirm that the export is complete. */
-  readonly unconfirmed: (names: string) => string;
+  readonly exportUnconfirmed: (names: string) => string;
   /** The warning that the server has not timestamped the export. */
   readonly noTimestamp: string;
   /** The label of the server's fingerprint, which is needed to verify the export. */
@@ -230,41 +230,41 @@ export interface ChatLabels {
   /** The text of the link that saves the exported file. */
   readonly save: string;
   /** The text of the link that opens the exported file in the verification page at `verifyUrl`. */
-  readonly check: string;
+  readonly verifyExport: string;
   /** The label of the button that closes the export panel or an enlarged picture. */
   readonly close: string;
 
   /** The banner shown while the stored posts are being checked, before any post can be sent. */
-  readonly opening: string;
+  readonly checkingPosts: string;
   /** The banner shown when the server is unreachable or rejects the login. */
   readonly offline: string;
   /** The banner shown while the members are agreeing on their history, for example after the server was restored. */
-  readonly paused: string;
+  readonly catchingUp: string;
   /**
    * Returns the banner shown while a post is waiting for the named members. `since` is when the wait started by the
    * server's clock, if known. `enough` is the number of those members that the next step needs, if it does not need
    * them all.
    */
-  readonly awaited: (names: string, since: string | undefined, enough: number | undefined) => string;
+  readonly waitingForMembers: (names: string, since: string | undefined, enough: number | undefined) => string;
   /**
    * Returns the banner that says how many of the user's latest posts cannot be certified unless this device is online
-   * again. It may be appended to the `awaited` banner.
+   * again. It may be appended to the `waitingForMembers` banner.
    */
-  readonly comeBack: (posts: number) => string;
+  readonly comeBackOnline: (posts: number) => string;
   /** Returns the banner shown when the named members have no storage quota left for further posts. */
-  readonly memberFull: (names: string) => string;
+  readonly memberStorageFull: (names: string) => string;
   /** The banner shown when the conversation is on another of the user's devices. */
-  readonly elsewhere: string;
+  readonly onOtherDevice: string;
   /** The banner shown when the address belongs to a group that does not include this user. */
-  readonly foreign: string;
+  readonly noAccess: string;
   /** The banner shown when the address is invalid, for example because a link was truncated. */
   readonly invalidAddress: string;
   /** Returns the banner shown when the named agents are not registered with the server. */
-  readonly unregistered: (names: string) => string;
+  readonly agentsNotFound: (names: string) => string;
   /** Returns the banner shown when a post is waiting for the named members, who have since moved to other devices. */
-  readonly moved: (names: string) => string;
+  readonly membersSwitchedDevice: (names: string) => string;
   /** The label of the button that starts a new conversation with the members' current devices. */
-  readonly beginAgain: string;
+  readonly startNewConversation: string;
   /** The banner shown when the app has ended the conversation. */
   readonly ended: string;
   /** Returns the banner shown when the conversation has ended because the named members' devices are retired. */
@@ -273,11 +273,11 @@ export interface ChatLabels {
    * Returns the banner shown when the named member's device was retired before signing its own post, which blocks all
    * later posts from being certified.
    */
-  readonly stopped: (names: string) => string;
+  readonly certificationStopped: (names: string) => string;
   /** The banner shown when the endpoint was opened with `readOnly`. */
   readonly readOnly: string;
   /** The banner shown when this device is retired. */
-  readonly retired: string;
+  readonly deviceRetired: string;
   /** Returns the banner shown when the named members have presented a different key than before. */
   readonly changedKey: (names: string) => string;
   /** Returns the banner shown when a stranger has started the conversation. */
@@ -285,7 +285,7 @@ export interface ChatLabels {
   /**
    * The label before the preview of a stranger's first post, shown while the conversation is waiting to be accepted.
    */
-  readonly preview: string;
+  readonly invitationPreview: string;
   /** The sentence that follows `invitation` while the message field is hidden until the user accepts. */
   readonly acceptToReply: string;
   /** Returns the banner shown when a member uses a device that the user has not accepted. */
@@ -299,31 +299,34 @@ export interface ChatLabels {
   /** The label of the button that unblocks the other member. */
   readonly unblock: string;
   /** The banner shown when a member has used up its storage quota on this device. */
-  readonly full: string;
+  readonly storageLimitReached: string;
   /** The label of the button that grants a member more storage quota. */
-  readonly allow: string;
+  readonly raiseLimit: string;
   /** The banner shown when the app has opened the conversation at an older post, so newer posts are not loaded. */
-  readonly newer: string;
+  readonly newerPostsExist: string;
   /** The label of the button that returns to the newest posts. */
   readonly showNewest: string;
   /**
    * The banner shown when uncertified posts that the chat had displayed were replaced or reordered. It stays until the
    * user's next post.
    */
-  readonly changedAbove: string;
+  readonly postsChanged: string;
   /** The banner shown when older pages contain unread posts that the chat does not load automatically. */
-  readonly buried: string;
+  readonly olderUnreadPosts: string;
   /** The banner shown when the user has skipped past unread posts that were never on screen. */
-  readonly missed: string;
+  readonly skippedUnreadPosts: string;
   /** The label of the button that marks skipped posts as read without viewing them. */
   readonly markRead: string;
-  /** The label of the button that scrolls to the unseen posts reported by the `buried` or `missed` banner. */
+  /**
+   * The label of the button that scrolls to the unseen posts reported by the `olderUnreadPosts` or `skippedUnreadPosts`
+   * banner.
+   */
   readonly goToUnseen: string;
   /**
    * The banner shown when some earlier posts are missing from the timeline. It warns that a post written now will state
    * that the user had not seen them all.
    */
-  readonly belowGap: string;
+  readonly postsNotShown: string;
 }
 
 /** User-facing messages for the error codes that can be explained without the error's own message. */
@@ -349,7 +352,7 @@ function errorText(error: unknown): string {
   return (error instanceof ConclaveError && ADVICE[error.code]) || `Something went wrong: ${describeError(error)}`;
 }
 
-function awaitedText(names: string, since: string | undefined, enough: number | undefined): string {
+function waitingText(names: string, since: string | undefined, enough: number | undefined): string {
   const wait = since === undefined ? `Waiting for ${names}.` : `Waiting for ${names} (since ${since}).`;
   if (enough === undefined) return wait;
   // The members that have already signed must still vote, so they need to be online too.
@@ -393,8 +396,8 @@ function markText(mark: PostMark, name: string | undefined): string {
  * `CHAT_LABELS.error(error)`.
  */
 export const CHAT_LABELS: ChatLabels = {
-  party: (party) => party.slice(party.indexOf(":") + 1),
-  tag: (party) => (isAgent(party) ? "agent" : undefined),
+  displayName: (party) => party.slice(party.indexOf(":") + 1),
+  nameTag: (party) => (isAgent(party) ? "agent" : undefined),
   you: "You",
   others: (count) => `${count} others`,
   error: errorText,
@@ -407,58 +410,58 @@ export const CHAT_LABELS: ChatLabels = {
   fromStrangers: "From strangers",
   blockedMembers: "Blocked",
   unread: "unread",
-  isInvitation: "Invitation",
-  isEnded: "Ended",
-  isNeedingYou: "Come back to finish sending",
-  hasUnsent: "Unsent post",
-  earlierDevice: "Previous device",
-  isRetired: "Retired device:",
+  statusInvitation: "Invitation",
+  statusEnded: "Ended",
+  statusComeBack: "Come back to finish sending",
+  statusUnsent: "Unsent post",
+  statusPreviousDevice: "Previous device",
+  retiredDevicePrefix: "Retired device:",
   noPosts: "No posts yet",
 
-  choose: "Choose a conversation",
+  chooseConversation: "Choose a conversation",
   untitled: "Conversation",
   posts: "Posts",
-  postsKeys:
+  keyboardHelp:
     "Press Tab to go to the newest post, the up and down arrows to move between posts, and Enter to see who has signed.",
-  beginning:
+  conversationStart:
     "The conversation starts here. Certified posts cannot be edited or deleted, and each of you can prove what was said.",
-  older: "Show older posts",
-  firstNew: "New",
-  gap: "Some posts are not shown yet",
+  showOlder: "Show older posts",
+  unreadDivider: "New",
+  gapDivider: "Some posts are not shown yet",
   newPosts: (count) => (count === 1 ? "1 new post" : `${count} new posts`),
 
   sending: "Sending",
-  notLeft: "Waiting to be sent",
+  waitingToSend: "Waiting to be sent",
   sent: "Sent, not certified",
-  waitsFor: (names) => `Waiting for ${names}`,
-  waitsThenNeedsYou: (names) => `Waiting for ${names}. After that, you will need to be online to finish sending.`,
-  queued: (name) => `Waiting for an earlier post to be certified, and then for ${name}`,
-  needsYou: "You will need to be online to finish sending",
+  waitingFor: (names) => `Waiting for ${names}`,
+  waitingThenMustBeOnline: (names) => `Waiting for ${names}. After that, you will need to be online to finish sending.`,
+  queuedBehindPost: (name) => `Waiting for an earlier post to be certified, and then for ${name}`,
+  mustBeOnline: "You will need to be online to finish sending",
   certified: "Certified",
-  failed: "Not certified: a device that must sign it has been retired",
-  quorum: (needed, members) => `${needed} of ${members} devices must sign`,
+  certificationFailed: "Not certified: a device that must sign it has been retired",
+  signaturesNeeded: (needed, members) => `${needed} of ${members} devices must sign`,
   signed: "Signed",
   signedBy: (names) => `Signed by ${names || "nobody yet"}`,
   stored: "Stored",
   storedBy: (names) => `Stored by ${names || "nobody yet"}`,
-  authorsDate: (time) => `${time} according to the author`,
-  number: (number) => `#${number}`,
+  claimedTime: (time) => `${time} according to the author`,
+  postNumber: (number) => `#${number}`,
   inReplyTo: (number) => `In reply to ${number === undefined ? "an uncertified post" : `#${number}`}`,
-  shortened: "This text has been shortened. Read the full post.",
+  quoteShortened: "This text has been shortened. Read the full post.",
   signedData: "Signed data",
   signedText: "Signed text",
   replyNotShown: "In reply to a post that is not shown",
   mark: markText,
-  changed: "A different post was shown here earlier. Make sure you read this one.",
-  fromRetired: "This came from a retired or suspended device. Someone else may have written it.",
+  postReplaced: "A different post was shown here earlier. Make sure you read this one.",
+  fromRetiredDevice: "This came from a retired or suspended device. Someone else may have written it.",
 
-  message: "Message",
+  messageField: "Message",
   placeholder: "Write a message",
   send: "Send",
   attach: "Attach a file",
   attached: (count) => `${count} files attached`,
   dropHere: "Drop files to attach them",
-  noDrop: "Files cannot be attached here",
+  cannotDropFiles: "Files cannot be attached here",
   notAttached: (files) => `Not attached: ${files}.`,
   noFolders: "To send a folder, zip it or select the files inside it.",
   fileSizeLimit: (size) => `Each file can be up to ${size}.`,
@@ -468,13 +471,13 @@ export const CHAT_LABELS: ChatLabels = {
   maybeSent: "This may have been sent. Look for it above before you send it again.",
   remove: "Remove",
   download: "Download",
-  sentUnchanged: "Photos and videos are sent unchanged, including any location stored in them.",
+  metadataWarning: "Photos and videos are sent unchanged, including any location stored in them.",
   pictureSize: (size) => `Picture · ${size}`,
   enlarge: "Enlarge",
-  picture: "Others may see this picture at a different size, which can hide or reveal details.",
+  enlargedPictureNote: "Others may see this picture at a different size, which can hide or reveal details.",
   showPicture: "Show picture",
   pictureTooLarge: "This picture is too large to show here.",
-  noPicture: "This file cannot be shown as a picture.",
+  invalidPicture: "This file cannot be shown as a picture.",
   cancel: "Cancel",
   retry: "Try again",
   edit: "Edit",
@@ -483,54 +486,57 @@ export const CHAT_LABELS: ChatLabels = {
   exporting: "Asking the others to confirm that no posts are missing…",
   exported:
     "Anyone can check this file. It contains the certified posts but not their attachments, and it is not encrypted.",
-  unconfirmed: (names) => `${names} did not confirm that the file includes the latest posts.`,
+  exportUnconfirmed: (names) => `${names} did not confirm that the file includes the latest posts.`,
   noTimestamp: "The server did not timestamp the file.",
   fingerprint: "To check the file, you need this server’s fingerprint:",
   save: "Save the file",
-  check: "Check it",
+  verifyExport: "Check it",
   close: "Close",
 
-  opening: "Checking your stored posts. You will be able to send in a moment.",
+  checkingPosts: "Checking your stored posts. You will be able to send in a moment.",
   offline:
     "The server cannot be reached, or your login is no longer valid. Some posts may not be certified until this device is back online.",
-  paused: "The devices in this conversation are catching up with each other. New posts are on hold until they finish.",
-  awaited: awaitedText,
-  comeBack: (posts) =>
+  catchingUp:
+    "The devices in this conversation are catching up with each other. New posts are on hold until they finish.",
+  waitingForMembers: waitingText,
+  comeBackOnline: (posts) =>
     `You will need to be online again for your last ${posts === 1 ? "post" : `${posts} posts`} to be certified. Keep this page open, or come back later on this device.`,
-  memberFull: (names) => `New posts are on hold until this conversation’s storage limit is raised by ${names}.`,
-  elsewhere: "This conversation is on one of your other devices. Open it there.",
+  memberStorageFull: (names) => `New posts are on hold until this conversation’s storage limit is raised by ${names}.`,
+  onOtherDevice: "This conversation is on one of your other devices. Open it there.",
   ended: "This conversation has ended. Its posts stay on the devices that took part.",
-  foreign: "You do not have access to this conversation. The link may be meant for someone else.",
+  noAccess: "You do not have access to this conversation. The link may be meant for someone else.",
   invalidAddress: "There is no such conversation. The link may be incomplete.",
-  unregistered: (names) => `${names} could not be found, so posts cannot be sent yet. Check the name or the link.`,
-  moved: (names) =>
+  agentsNotFound: (names) => `${names} could not be found, so posts cannot be sent yet. Check the name or the link.`,
+  membersSwitchedDevice: (names) =>
     `${names} switched to a different device, which does not have this conversation. Your posts here cannot be withdrawn, and will still be delivered if the previous device is used again.`,
-  beginAgain: "Start a new conversation",
+  startNewConversation: "Start a new conversation",
   membersRetired: (names) =>
     `This conversation has ended because ${names} can no longer use the device they joined it on. You can still read it, or start a new one.`,
-  stopped: (names) =>
+  certificationStopped: (names) =>
     `No more posts can be certified here, because a post from ${names} was still pending when their device was retired. You can still send posts, and the others can read them, but they will stay uncertified.`,
   readOnly: "This conversation is read-only here.",
-  retired: "This device is retired. You can read and export its posts, but you cannot send new ones.",
+  deviceRetired: "This device is retired. You can read and export its posts, but you cannot send new ones.",
   changedKey: (names) =>
     `The key that identifies ${names} has changed. Someone else may be able to read and send posts under that name.`,
   invitation: (name) => `${name} wants to talk.`,
-  preview: "Not certified:",
+  invitationPreview: "Not certified:",
   acceptToReply: "Accept the invitation to reply.",
   newDevice: (name) => `${name} has a new device. Posts sent from it are hidden until you accept the device.`,
   accept: "Accept",
   block: "Block",
   blocked: "You have blocked this contact on this device.",
   unblock: "Unblock",
-  full: "This conversation has reached its storage limit on this device, so new posts are on hold.",
-  allow: "Raise limit",
-  newer: "There are newer posts.",
+  storageLimitReached: "This conversation has reached its storage limit on this device, so new posts are on hold.",
+  raiseLimit: "Raise limit",
+  newerPostsExist: "There are newer posts.",
   showNewest: "Show newest posts",
-  changedAbove:
+  postsChanged:
     "Some posts above have changed, so read them again. Your next post will carry a warning, because you may be replying to posts that are no longer shown.",
-  buried: "There are older posts that you have not seen. If you post now, others will see that you had not read them.",
-  missed: "You have not seen some of the posts above. If you post now, others will see that you had not read them.",
+  olderUnreadPosts:
+    "There are older posts that you have not seen. If you post now, others will see that you had not read them.",
+  skippedUnreadPosts:
+    "You have not seen some of the posts above. If you post now, others will see that you had not read them.",
   markRead: "Mark as read",
   goToUnseen: "Show them",
-  belowGap: "Some posts above are not shown yet. If you post now, others will see that you had not read them all.",
+  postsNotShown: "Some posts above are not shown yet. If you post now, others will see that you had not read them all.",
 };

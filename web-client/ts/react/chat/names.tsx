@@ -29,7 +29,7 @@ export function Names({ parties, show }: PartiesProps): ReactNode {
       {usersFirst(parties).map((party) => {
         // In a group, a member's tag (such as the label that identifies an agent) is shown beside its posts instead of
         // in this list.
-        const tag = parties.length === 1 ? show.labels.tag(party) : undefined;
+        const tag = parties.length === 1 ? show.labels.nameTag(party) : undefined;
         return (
           <span key={party}>
             <bdi translate="no">{show.name(party)}</bdi>

@@ -7,7 +7,10 @@ import type { Notice } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
 import type { ReadProgressState } from "./timeline/use_read_progress.js";
 
-/** Returns a banner's text, excluding the `comeBack` sentence that asks the user to bring this device online again. */
+/**
+ * Returns a banner's text, excluding the `comeBackOnline` sentence that asks the user to bring this device online
+ * again.
+ */
 function textOf(notice: Notice, show: Presenter): string | undefined {
   const { labels } = show;
   switch (notice.kind) {
@@ -19,20 +22,20 @@ function textOf(notice: Notice, show: Presenter): string | undefined {
     }
     case "newDevice":
       return labels.newDevice(show.name(notice.from));
-    case "awaited":
-      return labels.awaited(
+    case "waitingForMembers":
+      return labels.waitingForMembers(
         show.someNames(notice.members),
         notice.since === undefined ? undefined : show.time(notice.since),
         notice.enough,
       );
-    case "comeBack":
+    case "comeBackOnline":
       return undefined;
     case "changedKey":
-    case "memberFull":
+    case "memberStorageFull":
     case "membersRetired":
-    case "stopped":
-    case "moved":
-    case "unregistered":
+    case "certificationStopped":
+    case "membersSwitchedDevice":
+    case "agentsNotFound":
       return labels[notice.kind](show.names(notice.members));
     default:
       return labels[notice.kind];
@@ -40,12 +43,12 @@ function textOf(notice: Notice, show: Presenter): string | undefined {
 }
 
 /**
- * Returns a banner's React key. `comeBack` turns into `awaited` after a few seconds, so the two share an element and
- * screen readers announce only the added sentence.
+ * Returns a banner's React key. `comeBackOnline` turns into `waitingForMembers` after a few seconds, so the two share
+ * an element and screen readers announce only the added sentence.
  */
 function keyOf(notice: Notice): string {
   if (notice.kind === "newDevice") return notice.device;
-  return notice.kind === "comeBack" ? "awaited" : notice.kind;
+  return notice.kind === "comeBackOnline" ? "waitingForMembers" : notice.kind;
 }
 
 interface NoticeActions extends ConversationActions, Pick<ReadProgressState, "goToMissed" | "dismissMissed"> {
@@ -66,21 +69,21 @@ function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { 
       ];
     case "newDevice":
       return [[labels.accept, () => actions.acceptDevice(notice.device)]];
-    case "moved":
+    case "membersSwitchedDevice":
     case "membersRetired":
-    case "stopped":
-      return actions.beginAgain ? [[labels.beginAgain, actions.beginAgain]] : [];
+    case "certificationStopped":
+      return actions.beginAgain ? [[labels.startNewConversation, actions.beginAgain]] : [];
     case "blocked":
       return [[labels.unblock, actions.accept]];
-    case "full":
-      return [[labels.allow, actions.accept]];
-    case "buried":
+    case "storageLimitReached":
+      return [[labels.raiseLimit, actions.accept]];
+    case "olderUnreadPosts":
       return [[labels.goToUnseen, actions.loadOlder]];
-    case "missed": {
+    case "skippedUnreadPosts": {
       const goTo: Choice = [labels.goToUnseen, actions.goToMissed];
       return notice.canDismiss ? [goTo, [labels.markRead, actions.dismissMissed]] : [goTo];
     }
-    case "newer":
+    case "newerPostsExist":
       return [[labels.showNewest, () => actions.openAt()]];
     default:
       return [];
@@ -108,7 +111,7 @@ export function Notices({ notices, actions, onChoose, show }: NoticesProps): Rea
         const { kind } = notice;
         const choices = choicesOf(notice, actions, retry, show);
         const text = textOf(notice, show);
-        const comeBack = "posts" in notice && notice.posts > 0 ? show.labels.comeBack(notice.posts) : undefined;
+        const comeBack = "posts" in notice && notice.posts > 0 ? show.labels.comeBackOnline(notice.posts) : undefined;
         return (
           <div key={keyOf(notice)} className="conclave-notice" data-kind={kind} data-needs-you={comeBack && true}>
             <p role={kind === "error" ? "alert" : undefined}>
@@ -118,7 +121,7 @@ export function Notices({ notices, actions, onChoose, show }: NoticesProps): Rea
             </p>
             {kind === "invitation" && notice.preview !== undefined && (
               <p>
-                {show.labels.preview} <bdi>{notice.preview}</bdi>
+                {show.labels.invitationPreview} <bdi>{notice.preview}</bdi>
               </p>
             )}
             {choices.length > 0 && (

@@ -18,7 +18,7 @@ test("every label falls back to its default if it has another type, returns one,
   for (const [name, fallback] of Object.entries(CHAT_LABELS)) {
     const values = [undefined, null, 1, {}, () => null, () => ({}), async () => "late", fail];
     values.push(typeof fallback === "string" ? () => "text" : "text");
-    if (name !== "tag") values.push(() => undefined);
+    if (name !== "nameTag") values.push(() => undefined);
     for (const property of [{ get: fail }, ...values.map((value) => ({ value }))]) {
       const { show, invalid } = presenterOf({ labels: Object.defineProperty({}, name, property) });
       assert.equal(say(show.labels[name]), say(fallback), name);
@@ -28,14 +28,19 @@ test("every label falls back to its default if it has another type, returns one,
 });
 
 test("a label that fails for one user still names the others, and a tag may be left out", () => {
-  const { show, invalid } = presenterOf({ labels: { party: (id) => ({ "user:a": "Ann" })[id], tag: () => undefined } });
-  assert.deepEqual([show.name("user:b"), show.name("user:a"), show.labels.tag("agent:shop")], ["b", "Ann", undefined]);
-  assert.deepEqual(invalid, ["labels.party"]);
+  const { show, invalid } = presenterOf({
+    labels: { displayName: (id) => ({ "user:a": "Ann" })[id], nameTag: () => undefined },
+  });
+  assert.deepEqual(
+    [show.name("user:b"), show.name("user:a"), show.labels.nameTag("agent:shop")],
+    ["b", "Ann", undefined],
+  );
+  assert.deepEqual(invalid, ["labels.displayName"]);
 });
 
 test("the message of a label's error is not reported, because it may quote a name or a file", () => {
   const reasons = [];
-  new Presenter({ labels: { party: fail } }, new Date(0), (_, reason) => reasons.push(reason)).name("user:a");
+  new Presenter({ labels: { displayName: fail } }, new Date(0), (_, reason) => reasons.push(reason)).name("user:a");
   assert.deepEqual(reasons, ["it threw Error"]);
 });
 

@@ -67,7 +67,7 @@ export class Presenter {
    * hidden characters and prevents anyone from posing as "You".
    */
   name(party: Party): string {
-    const name = this.labels.party(party);
+    const name = this.labels.displayName(party);
     return markHidden(name === this.labels.you ? party : name);
   }
 

@@ -165,8 +165,8 @@ const FRAME = `
   background: color-mix(in srgb, var(--_tone, var(--_warning)) 12%, var(--_background)); font-size: 0.8125rem;
 }
 .conclave-notice > p { flex: 1 12rem; overflow: hidden; }
-.conclave-notice:is([data-kind="error"], [data-kind="changedKey"], [data-kind="changedAbove"]) { --_tone: var(--_danger); }
-.conclave-notice:is([data-kind="ended"], [data-kind="elsewhere"], [data-kind="opening"], [data-kind="buried"], [data-kind="missed"], [data-kind="belowGap"], [data-kind="awaited"]:not([data-needs-you])) { --_tone: var(--_quiet); }
+.conclave-notice:is([data-kind="error"], [data-kind="changedKey"], [data-kind="postsChanged"]) { --_tone: var(--_danger); }
+.conclave-notice:is([data-kind="ended"], [data-kind="onOtherDevice"], [data-kind="checkingPosts"], [data-kind="olderUnreadPosts"], [data-kind="skippedUnreadPosts"], [data-kind="postsNotShown"], [data-kind="waitingForMembers"]:not([data-needs-you])) { --_tone: var(--_quiet); }
 `;
 
 const POSTS = `

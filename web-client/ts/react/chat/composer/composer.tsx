@@ -113,7 +113,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
       {/* These hints are outside the scrolling list of unsent posts and attachments, where they could scroll out of
           view. */}
       {draft.files.length > 1 && <p className="conclave-hint">{labels.attached(draft.files.length)}</p>}
-      {draft.files.some(mayHaveLocation) && <p className="conclave-hint">{labels.sentUnchanged}</p>}
+      {draft.files.some(mayHaveLocation) && <p className="conclave-hint">{labels.metadataWarning}</p>}
       {refusals && <RefusedFiles refusals={refusals} show={show} />}
       {draft.isTooLong && <Alert text={labels.tooLong} />}
       <div className="conclave-field">
@@ -138,7 +138,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           dir="auto"
           placeholder={labels.placeholder}
           enterKeyHint="enter"
-          aria-label={labels.message}
+          aria-label={labels.messageField}
           aria-invalid={draft.isTooLong}
           onChange={({ target }) => store.edit({ text: target.value }, getShown())}
           onPaste={onPaste}

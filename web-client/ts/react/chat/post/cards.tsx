@@ -183,7 +183,7 @@ export function QuotedText({
   return (
     <>
       <div dir="auto">{text}</div>
-      {isShortened && <strong>{show.labels.shortened}</strong>}
+      {isShortened && <strong>{show.labels.quoteShortened}</strong>}
     </>
   );
 }

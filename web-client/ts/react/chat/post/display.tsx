@@ -74,7 +74,7 @@ export function Display(props: DisplayProps): ReactNode {
       ))}
       {row.isRetired && (
         <p className="conclave-caution" data-mark="retired">
-          {show.labels.fromRetired}
+          {show.labels.fromRetiredDevice}
         </p>
       )}
     </>

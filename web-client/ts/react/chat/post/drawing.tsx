@@ -20,7 +20,7 @@ export type Failure = Exclude<PictureCheck, "picture"> | { readonly error: unkno
 
 export function failureText(failure: Failure, labels: ChatLabels): string {
   if (failure === "too-large") return labels.pictureTooLarge;
-  return typeof failure === "string" ? labels.noPicture : labels.error(failure.error);
+  return typeof failure === "string" ? labels.invalidPicture : labels.error(failure.error);
 }
 
 /**

@@ -42,7 +42,7 @@ interface PostProps {
 
 function Time({ row, show }: Pick<PostProps, "row" | "show">): ReactNode {
   const { time, claimed } = timesOf(row);
-  const claim = claimed === undefined ? undefined : show.labels.authorsDate(show.time(claimed));
+  const claim = claimed === undefined ? undefined : show.labels.claimedTime(show.time(claimed));
   if (time === undefined) return claim !== undefined && <span className="conclave-time">{claim}</span>;
   const text = claim === undefined ? show.time(time) : `${show.time(time)} (${claim})`;
   return (
@@ -103,7 +103,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
       <Avatar name={show.name(row.from)} />
       <div className="conclave-author">{row.mine ? labels.you : <Names parties={[row.from]} show={show} />}</div>
       <Display row={row} members={members} onGoTo={props.onGoTo} show={show} />
-      {props.isChanged && <p className="conclave-alert">{labels.changed}</p>}
+      {props.isChanged && <p className="conclave-alert">{labels.postReplaced}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
         <summary className="conclave-receipt" tabIndex={isLast ? 0 : -1}>
           <span
@@ -117,7 +117,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
               <OutcomeText row={row} facts={props.outcomeFacts} show={show} />
             </span>
           </span>
-          {row.entry && <span aria-live="off">{labels.number(row.entry.position + 1)}</span>}
+          {row.entry && <span aria-live="off">{labels.postNumber(row.entry.position + 1)}</span>}
           <span className="conclave-steps" aria-live="off">
             <SignerCount kind="signed" done={signed} members={members} show={show} />
             <SignerCount kind="stored" done={stored} members={members} show={show} />
@@ -125,7 +125,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
         </summary>
         {isOpen && quorum !== undefined && (
           <div className="conclave-quorum" aria-live="off">
-            {labels.quorum(quorum, members.length)}
+            {labels.signaturesNeeded(quorum, members.length)}
           </div>
         )}
         {isOpen && (

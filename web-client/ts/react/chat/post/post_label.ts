@@ -20,18 +20,18 @@ const FILES_MAX = 3;
 export function labelOf(row: Row, isChanged: boolean, show: Presenter): string {
   const { labels } = show;
   const { quotation } = row;
-  const tag = labels.tag(row.from);
+  const tag = labels.nameTag(row.from);
   const author = row.mine ? labels.you : `${show.name(row.from)}${tag ? ` (${tag})` : ""}`;
   const text = shortenedText(row.text, TEXT_LENGTH_MAX);
   const files = row.parts.filter((part) => part.kind === "file");
   const sentences = [
     text,
     ...files.slice(0, FILES_MAX).map(({ name, file }) => `${name}, ${show.size(file.size)}`),
-    (text !== row.text || files.length > FILES_MAX) && labels.shortened,
+    (text !== row.text || files.length > FILES_MAX) && labels.quoteShortened,
     quotation === "not-shown" ? labels.replyNotShown : quotation && labels.inReplyTo(quotation.number),
     ...new Set(row.marks.map((mark) => labels.mark(mark, row.mine ? undefined : show.name(row.from)))),
-    row.isRetired && labels.fromRetired,
-    isChanged && labels.changed,
+    row.isRetired && labels.fromRetiredDevice,
+    isChanged && labels.postReplaced,
   ];
   return `${author}: ${sentences.flatMap((sentence) => (sentence ? withPause(sentence) : [])).join(" ")}`;
 }

@@ -70,7 +70,7 @@ export function Viewer({ source, name, onClose, show: { labels } }: ViewerProps)
         )}
       </div>
       <p id={captionId} dir="auto">
-        {labels.picture}
+        {labels.enlargedPictureNote}
       </p>
     </dialog>
   );

@@ -5,7 +5,7 @@
  */
 import { isError } from "../../../rules/util/kinds.js";
 
-/** Called whenever a value supplied by the app is rejected. `value` identifies it, for example `labels.party`. */
+/** Called whenever a value supplied by the app is rejected. `value` identifies it, for example `labels.displayName`. */
 export type OnInvalid = (value: string, reason: string) => void;
 
 /** Describes a thrown error for the log. It includes only the error's name, because the message may quote a post. */

@@ -5,7 +5,7 @@
 import { callApp, type OnInvalid } from "./app_calls.js";
 
 /** The only entry of `labels` that may return `undefined`. */
-const OPTIONAL_LABEL = "tag";
+const OPTIONAL_LABEL = "nameTag";
 
 type LabelFunction = (...values: unknown[]) => unknown;
 

@@ -5,5 +5,5 @@ import { test } from "node:test";
 import { lineStatusOf } from "./line_status.ts";
 
 test("an unsent post comes first, with a label of its own, because the line shows another post", () => {
-  assert.equal(lineStatusOf({ isEnded: true }, { hasFailed: true, isEarlier: true, needsYou: true }), "hasUnsent");
+  assert.equal(lineStatusOf({ isEnded: true }, { hasFailed: true, isEarlier: true, needsYou: true }), "statusUnsent");
 });

@@ -5,7 +5,7 @@
 import type { ConversationSummary } from "../../../conversations/rules/types.js";
 
 /** The status of an item in the conversation list. Each value is also the key of its label in `ChatLabels`. */
-type LineStatus = "hasUnsent" | "isEnded" | "earlierDevice" | "isNeedingYou" | "isInvitation";
+type LineStatus = "statusUnsent" | "statusEnded" | "statusPreviousDevice" | "statusComeBack" | "statusInvitation";
 
 interface LineFacts {
   readonly hasFailed: boolean;
@@ -17,9 +17,9 @@ export function lineStatusOf(
   { isEnded, isInvitation }: ConversationSummary,
   { hasFailed, isEarlier, needsYou }: LineFacts,
 ): LineStatus | undefined {
-  if (hasFailed) return "hasUnsent";
-  if (isEnded) return "isEnded";
-  if (isEarlier && !isInvitation) return "earlierDevice";
-  if (needsYou) return "isNeedingYou";
-  return isInvitation ? "isInvitation" : undefined;
+  if (hasFailed) return "statusUnsent";
+  if (isEnded) return "statusEnded";
+  if (isEarlier && !isInvitation) return "statusPreviousDevice";
+  if (needsYou) return "statusComeBack";
+  return isInvitation ? "statusInvitation" : undefined;
 }

@@ -39,7 +39,9 @@ function assertStates(states) {
 
 test("the chat says since when a member is awaited", () => {
   const notices = noticesOf(factsOf({ ...AWAITED, awaitedSince: 7 }));
-  assert.deepEqual(notices, [{ kind: "awaited", members: ["user:ann"], since: 7, enough: undefined, posts: 0 }]);
+  assert.deepEqual(notices, [
+    { kind: "waitingForMembers", members: ["user:ann"], since: 7, enough: undefined, posts: 0 },
+  ]);
 });
 
 test("the chat says how many of the awaited members are enough, unless all are needed", () => {
@@ -55,12 +57,16 @@ test("the chat asks her to come back for a post, unless that cannot help", () =>
   const needing = { postsNeedingYou: 1 };
   const unsigned = { author: "agent:u-ann", progress: { stage: "proposed", signedBy: [] } };
   assertStates([
-    [needing, "comeBack", "open"],
-    [{ ...needing, ...AWAITED }, "awaited", "open"],
+    [needing, "comeBackOnline", "open"],
+    [{ ...needing, ...AWAITED }, "waitingForMembers", "open"],
     [{ ...needing, status: "offline" }, "offline", "open"],
     [{ ...needing, isBlocked: true }, "blocked", "closed"],
     [{ ...needing, isEndedByApp: true }, "ended", "closed"],
-    [{ ...needing, rows: [unsigned], members: [ann({ isAwaited: true, device: "retired" })] }, "stopped", "open"],
+    [
+      { ...needing, rows: [unsigned], members: [ann({ isAwaited: true, device: "retired" })] },
+      "certificationStopped",
+      "open",
+    ],
   ]);
 });
 
@@ -86,37 +92,37 @@ function rowOf(author, stage, needsAuthor = true) {
 
 test("between two people, one notice explains the wait, and no row repeats it", () => {
   const own = [rowOf("agent:eve", "proposed"), rowOf("agent:eve", "sent")];
-  assert.deepEqual(saidOfWait(own), ["awaited user:ann 2", "sent", "sent"]);
+  assert.deepEqual(saidOfWait(own), ["waitingForMembers user:ann 2", "sent", "sent"]);
   const others = [rowOf("agent:u-ann", "sent"), rowOf("agent:u-ann", "sent")];
-  assert.deepEqual(saidOfWait(others), ["awaited user:ann", "sent", "sent"]);
+  assert.deepEqual(saidOfWait(others), ["waitingForMembers user:ann", "sent", "sent"]);
   const warnings = { fullMembers: ["agent:u-ann"] };
-  assert.deepEqual(saidOfWait(others, { warnings }), ["memberFull user:ann", "sent", "sent"]);
+  assert.deepEqual(saidOfWait(others, { warnings }), ["memberStorageFull user:ann", "sent", "sent"]);
 });
 
 test("a row says what no notice says about its wait", () => {
   const own = [rowOf("agent:eve", "proposed")];
-  assert.deepEqual(saidOfWait(own, { members: [ann()] }), ["comeBack 1", "waitsFor user:ann"]);
-  assert.deepEqual(saidOfWait(own, { status: "offline" }), ["offline", "waitsThenNeedsYou user:ann"]);
+  assert.deepEqual(saidOfWait(own, { members: [ann()] }), ["comeBackOnline 1", "waitingFor user:ann"]);
+  assert.deepEqual(saidOfWait(own, { status: "offline" }), ["offline", "waitingThenMustBeOnline user:ann"]);
 
   const moved = ann({ isAwaited: true, movedTo: { user: "user:ann", isAccepted: true } });
   assert.deepEqual(saidOfWait(own, { members: [moved] }), [
-    "awaited user:ann",
-    "moved user:ann",
-    "waitsThenNeedsYou user:ann",
+    "waitingForMembers user:ann",
+    "membersSwitchedDevice user:ann",
+    "waitingThenMustBeOnline user:ann",
   ]);
 
   const group = ["ben", "cem", "dan"].map((name) => ({ agent: `agent:${name}`, isAwaited: true }));
   const rows = [rowOf("agent:eve", "proposed", false), rowOf("agent:ben", "sent")];
   assert.deepEqual(saidOfWait(rows, { members: group }), [
-    "awaited agent:ben agent:cem agent:dan",
+    "waitingForMembers agent:ben agent:cem agent:dan",
     "sent",
-    "queued agent:ben",
+    "queuedBehindPost agent:ben",
   ]);
 });
 
 test("a retired device that has not signed its post is named, but not as a wait, and does not silence the others", () => {
   const facts = factsOf({ members: [ann({ isAwaited: true, device: "retired" })], status: "offline" });
-  assert.deepEqual(noticesOf(facts), [{ kind: "stopped", members: ["user:ann"] }]);
+  assert.deepEqual(noticesOf(facts), [{ kind: "certificationStopped", members: ["user:ann"] }]);
   assert.equal(writingOf(facts), "open");
 });
 
@@ -124,26 +130,26 @@ test("each state of a view has its notice", () => {
   assertStates([
     [{}, "", "open"],
     [{ isLoading: true, status: "opening" }, "", "early"],
-    [{ status: "opening" }, "opening", "early"],
-    [AWAITED, "awaited", "open"],
+    [{ status: "opening" }, "checkingPosts", "early"],
+    [AWAITED, "waitingForMembers", "open"],
     [{ ...AWAITED, status: "offline" }, "offline", "open"],
-    [{ ...AWAITED, warnings: { fullMembers: ["agent:u-ann"] } }, "memberFull", "open"],
-    [{ warnings: { isPaused: true } }, "paused", "open"],
+    [{ ...AWAITED, warnings: { fullMembers: ["agent:u-ann"] } }, "memberStorageFull", "open"],
+    [{ warnings: { isPaused: true } }, "catchingUp", "open"],
     [{ warnings: { changedKeys: ["agent:u-ann"] } }, "changedKey", "open"],
     [{ invitation: { from: "user:ann", isWaiting: true } }, "invitation", "closed"],
     [{ invitation: { from: "user:ann", isWaiting: false } }, "invitation", "open"],
     [{ members: [ann({ device: "unaccepted" })] }, "newDevice", "open"],
-    [{ ...AWAITED, isFull: true }, "full", "open"],
+    [{ ...AWAITED, isFull: true }, "storageLimitReached", "open"],
     [{ ...AWAITED, isBlocked: true }, "blocked", "closed"],
-    [{ hasNewer: true }, "newer", "closed"],
+    [{ hasNewer: true }, "newerPostsExist", "closed"],
     [{ status: "offline", error: storageFull(), failure: storageFull() }, "error", "open"],
   ]);
 });
 
 test("a person who can write is warned of a gap, and of posts that have changed", () => {
   assertStates([
-    [{ gap: "loading" }, "belowGap", "open"],
-    [{ ...AWAITED, changedRows: ["a key"] }, "changedAbove awaited", "open"],
+    [{ gap: "loading" }, "postsNotShown", "open"],
+    [{ ...AWAITED, changedRows: ["a key"] }, "postsChanged waitingForMembers", "open"],
     [{ gap: "loading", changedRows: ["a key"], isBlocked: true }, "blocked", "closed"],
   ]);
 });
@@ -154,8 +160,8 @@ test("while the chat loads its unread pages, it neither warns of them nor takes 
 
 test("unread posts that only the person can load are not shown as a wait", () => {
   assertStates([
-    [{ gap: "unread" }, "buried", "open"],
-    [{ gap: "hidden", members: [ann({ device: "unaccepted" })] }, "newDevice belowGap", "open"],
+    [{ gap: "unread" }, "olderUnreadPosts", "open"],
+    [{ gap: "hidden", members: [ann({ device: "unaccepted" })] }, "newDevice postsNotShown", "open"],
   ]);
 });
 
@@ -167,9 +173,9 @@ test("a final state is never shown as a wait, and takes no post", () => {
     [{ ...AWAITED, isEndedByApp: true }, "ended", "closed"],
     [{ status: "offline", warnings: { isReadOnly: true } }, "readOnly", "closed"],
     [{ isEnded: true, isBlocked: true }, "membersRetired blocked", "closed"],
-    [ELSEWHERE, "elsewhere", "closed"],
+    [ELSEWHERE, "onOtherDevice", "closed"],
     [{ ...ELSEWHERE, isEndedByApp: true }, "ended", "closed"],
-    [{ ...AWAITED, status: "retired", failure: retired, isEnded: true }, "retired", "closed"],
+    [{ ...AWAITED, status: "retired", failure: retired, isEnded: true }, "deviceRetired", "closed"],
     [{ status: "failed", failure: corrupt, error: corrupt }, "error", "closed"],
   ]);
 });
@@ -217,8 +223,8 @@ test("a chat warns only of its own members and its own conversation", () => {
 
 test("an unknown agent and somebody else's link are named before she writes", () => {
   assertStates([
-    [{ unregistered: ["agent:shop"] }, "unregistered", "open"],
-    [{ error: new ConclaveError("user-not-in-group", "not yours") }, "foreign", "closed"],
+    [{ unregistered: ["agent:shop"] }, "agentsNotFound", "open"],
+    [{ error: new ConclaveError("user-not-in-group", "not yours") }, "noAccess", "closed"],
   ]);
 });
 
@@ -227,9 +233,9 @@ test("a move is named below its wait, but not offline, for a stranger, or before
     members: [ann({ isAwaited: true, movedTo: { agent: "agent:u-phone", user: "user:ann", isAccepted } })],
   });
   assertStates([
-    [moved(true), "awaited moved", "open"],
-    [moved(false), "awaited newDevice", "open"],
+    [moved(true), "waitingForMembers membersSwitchedDevice", "open"],
+    [moved(false), "waitingForMembers newDevice", "open"],
     [{ ...moved(true), status: "offline" }, "offline", "open"],
-    [{ ...moved(true), invitation: { from: "user:ann" } }, "invitation awaited", "open"],
+    [{ ...moved(true), invitation: { from: "user:ann" } }, "invitation waitingForMembers", "open"],
   ]);
 });

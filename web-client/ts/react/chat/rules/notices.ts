@@ -61,47 +61,53 @@ export type Notice =
   | { readonly kind: "error"; readonly error: Error; readonly canRetry: boolean }
   | {
       readonly kind:
-        | "elsewhere"
-        | "foreign"
+        | "onOtherDevice"
+        | "noAccess"
         | "invalidAddress"
-        | "retired"
+        | "deviceRetired"
         | "ended"
         | "readOnly"
         | "blocked"
-        | "full"
-        | "newer"
-        | "changedAbove"
-        | "buried"
-        | "belowGap"
-        | "opening"
+        | "storageLimitReached"
+        | "newerPostsExist"
+        | "postsChanged"
+        | "olderUnreadPosts"
+        | "postsNotShown"
+        | "checkingPosts"
         | "offline"
-        | "paused";
+        | "catchingUp";
     }
-  | { readonly kind: "missed"; readonly canDismiss: boolean }
+  | { readonly kind: "skippedUnreadPosts"; readonly canDismiss: boolean }
   | ({ readonly kind: "invitation" } & ConversationInvitation)
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
   | {
-      readonly kind: "awaited";
+      readonly kind: "waitingForMembers";
       readonly members: readonly Party[];
       readonly since: number | undefined;
       readonly enough: number | undefined;
       /**
-       * The number of the user's posts that need this device to be online again. This replaces a separate `comeBack`
-       * banner.
+       * The number of the user's posts that need this device to be online again. This replaces a separate
+       * `comeBackOnline` banner.
        */
       readonly posts: number;
     }
-  | { readonly kind: "comeBack"; readonly posts: number }
+  | { readonly kind: "comeBackOnline"; readonly posts: number }
   | {
-      readonly kind: "changedKey" | "memberFull" | "membersRetired" | "stopped" | "moved" | "unregistered";
+      readonly kind:
+        | "changedKey"
+        | "memberStorageFull"
+        | "membersRetired"
+        | "certificationStopped"
+        | "membersSwitchedDevice"
+        | "agentsNotFound";
       readonly members: readonly Party[];
     };
 
 /** Returns the banner for a permanent state, such as an ended conversation, or `undefined` if none applies. */
 function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
-  if (connection.status === "retired") return { kind: "retired" };
-  if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "elsewhere" };
-  if (hasCode(view.error, "user-not-in-group")) return { kind: "foreign" };
+  if (connection.status === "retired") return { kind: "deviceRetired" };
+  if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "onOtherDevice" };
+  if (hasCode(view.error, "user-not-in-group")) return { kind: "noAccess" };
   // Use a fixed text, because the error's message quotes the address, which anyone can put in a link.
   if (hasCode(view.error, "invalid-address")) return { kind: "invalidAddress" };
   if (isEndedByApp) return { kind: "ended" };
@@ -121,7 +127,7 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
  */
 function stopNotice({ members }: ConversationSnapshot): Notice | undefined {
   const retired = partiesOf(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
-  return retired.length > 0 ? { kind: "stopped", members: retired } : undefined;
+  return retired.length > 0 ? { kind: "certificationStopped", members: retired } : undefined;
 }
 
 /**
@@ -164,40 +170,48 @@ const awaitedOf = ({ members }: ConversationSnapshot): Party[] =>
  */
 function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefined {
   const { status } = connection;
-  if (status === "opening" || status === "offline") return { kind: status };
+  if (status === "opening") return { kind: "checkingPosts" };
+  if (status === "offline") return { kind: "offline" };
   const full = partiesOf(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
-  if (full.length > 0) return { kind: "memberFull", members: full };
+  if (full.length > 0) return { kind: "memberStorageFull", members: full };
   const members = awaitedOf(view);
   if (members.length > 0)
-    return { kind: "awaited", members, since: view.awaitedSince, enough: enoughOf(view, members.length), posts: 0 };
-  return warnings.isPaused ? { kind: "paused" } : undefined;
+    return {
+      kind: "waitingForMembers",
+      members,
+      since: view.awaitedSince,
+      enough: enoughOf(view, members.length),
+      posts: 0,
+    };
+  return warnings.isPaused ? { kind: "catchingUp" } : undefined;
 }
 
 /**
- * Returns the banners about awaited members who have moved to another device, shown after the `awaited` banner. A new
- * conversation is offered only once the user has accepted the new device, because it may belong to a thief.
+ * Returns the banners about awaited members who have moved to another device, shown after the `waitingForMembers`
+ * banner. A new conversation is offered only once the user has accepted the new device, because it may belong to a
+ * thief.
  */
 function moveNotices({ members, invitation }: ConversationSnapshot): Notice[] {
   const devices = members.flatMap(({ movedTo }) => movedTo ?? []);
   if (devices.length === 0 || invitation !== undefined) return [];
   const unaccepted = devices.find(({ isAccepted }) => !isAccepted);
   if (unaccepted !== undefined) return [{ kind: "newDevice", from: unaccepted.user, device: unaccepted.agent }];
-  return [{ kind: "moved", members: [...new Set(devices.map(({ user }) => user))] }];
+  return [{ kind: "membersSwitchedDevice", members: [...new Set(devices.map(({ user }) => user))] }];
 }
 
 /**
- * Returns the banner for the `cause` of a wait, together with advice on what the user can do. `awaited` and `comeBack`
- * are merged into a single banner.
+ * Returns the banner for the `cause` of a wait, together with advice on what the user can do. `waitingForMembers` and
+ * `comeBackOnline` are merged into a single banner.
  */
 function withAdvice(cause: Notice | undefined, facts: ChatFacts): Notice[] {
   const posts = postsToComeBackFor(facts);
-  if (cause?.kind === "awaited") {
+  if (cause?.kind === "waitingForMembers") {
     const moves = moveNotices(facts.view);
     // Keeping this page open does not help while a member is on another device.
     return moves.length > 0 ? [cause, ...moves] : [{ ...cause, posts }];
   }
   const causes = cause === undefined ? [] : [cause];
-  return posts > 0 ? [...causes, { kind: "comeBack", posts }] : causes;
+  return posts > 0 ? [...causes, { kind: "comeBackOnline", posts }] : causes;
 }
 
 /**
@@ -206,7 +220,7 @@ function withAdvice(cause: Notice | undefined, facts: ChatFacts): Notice[] {
 function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
   if (isBlocked) return [{ kind: "blocked" }];
   if (invitation !== undefined) return [{ kind: "invitation", ...invitation }];
-  return isFull ? [{ kind: "full" }] : [];
+  return isFull ? [{ kind: "storageLimitReached" }] : [];
 }
 
 /**
@@ -216,10 +230,10 @@ function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Not
 function markWarnings(facts: ChatFacts): Notice[] {
   if (writingOf(facts) !== "open") return [];
   const { changedRows, gap } = facts.view;
-  if (changedRows.length > 0) return [{ kind: "changedAbove" }];
-  if (gap === "unread") return [{ kind: "buried" }];
-  const missed: Notice[] = facts.missed ? [{ kind: "missed", ...facts.missed }] : [];
-  return gap === undefined ? missed : [{ kind: "belowGap" }, ...missed];
+  if (changedRows.length > 0) return [{ kind: "postsChanged" }];
+  if (gap === "unread") return [{ kind: "olderUnreadPosts" }];
+  const missed: Notice[] = facts.missed ? [{ kind: "skippedUnreadPosts", ...facts.missed }] : [];
+  return gap === undefined ? missed : [{ kind: "postsNotShown" }, ...missed];
 }
 
 /** Returns the banners to show in a chat, most urgent first. */
@@ -232,7 +246,7 @@ export function noticesOf(facts: ChatFacts): Notice[] {
     (one) => one && !hasCode(one, "not-a-member", "user-not-in-group", "invalid-address", "device-retired"),
   );
   if (error !== undefined) notices.push({ kind: "error", error, canRetry: connection.status === "failed" });
-  if (view.hasNewer) notices.push({ kind: "newer" });
+  if (view.hasNewer) notices.push({ kind: "newerPostsExist" });
   // Unaccepted devices have their posts hidden, so report them even after the conversation has ended.
   for (const member of view.members)
     if (member.device === "unaccepted")
@@ -243,7 +257,7 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   const canUnblock = view.isBlocked && !warnings.isReadOnly && connection.status !== "retired";
   if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
   // The message field stays available, because each send queries the Registry again.
-  if (view.unregistered.length > 0) notices.push({ kind: "unregistered", members: view.unregistered });
+  if (view.unregistered.length > 0) notices.push({ kind: "agentsNotFound", members: view.unregistered });
   const asked = questions(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
   const cause = stopNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
@@ -254,7 +268,9 @@ export function noticesOf(facts: ChatFacts): Notice[] {
 export function noticedWaitOf(notices: readonly Notice[], view: ConversationSnapshot): NoticedWait {
   return {
     namesAwaited: notices.some(
-      (one) => (one.kind === "awaited" || one.kind === "memberFull") && areSameParties(one.members, awaitedOf(view)),
+      (one) =>
+        (one.kind === "waitingForMembers" || one.kind === "memberStorageFull") &&
+        areSameParties(one.members, awaitedOf(view)),
     ),
     asksToComeBack: notices.some((one) => "posts" in one && one.posts > 0),
   };

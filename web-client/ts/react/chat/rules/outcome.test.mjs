@@ -25,31 +25,31 @@ function said(stage, { group = "abcd", signed = "", stored = "", retired = "", r
 }
 
 test("her own post says whom it waits for, and whether it needs her again", () => {
-  assert.equal(said("recorded"), "notLeft");
-  assert.equal(said("sent"), "needsYou");
-  assert.equal(said("proposed", { signed: "ab" }), "waitsFor c d");
-  assert.equal(said("proposed", { group: "ab", signed: "a" }), "waitsThenNeedsYou b");
-  assert.equal(said("stored", { group: "abc", signed: "abc", stored: "ac" }), "waitsFor b");
+  assert.equal(said("recorded"), "waitingToSend");
+  assert.equal(said("sent"), "mustBeOnline");
+  assert.equal(said("proposed", { signed: "ab" }), "waitingFor c d");
+  assert.equal(said("proposed", { group: "ab", signed: "a" }), "waitingThenMustBeOnline b");
+  assert.equal(said("stored", { group: "abc", signed: "abc", stored: "ac" }), "waitingFor b");
 });
 
 test("a post needs its author until the backend has the author's signature", () => {
-  assert.equal(said("proposed", { signed: "a", isSigning: true }), "needsYou");
-  assert.equal(said("proposed", { signed: "a" }), "waitsFor b c d");
+  assert.equal(said("proposed", { signed: "a", isSigning: true }), "mustBeOnline");
+  assert.equal(said("proposed", { signed: "a" }), "waitingFor b c d");
 });
 
 test("a retired device is not awaited, and the others need the author's vote in its place", () => {
-  assert.equal(said("proposed", { signed: "a", retired: "d" }), "waitsThenNeedsYou b c");
+  assert.equal(said("proposed", { signed: "a", retired: "d" }), "waitingThenMustBeOnline b c");
 });
 
 test("another's post waits only for its author until she has signed it", () => {
-  assert.equal(said("sent", { reader: "b" }), "waitsFor a");
-  assert.equal(said("proposed", { reader: "b", signed: "bc" }), "waitsFor a");
-  assert.equal(said("stored", { reader: "b", group: "ab", signed: "ab", stored: "b" }), "waitsFor a");
+  assert.equal(said("sent", { reader: "b" }), "waitingFor a");
+  assert.equal(said("proposed", { reader: "b", signed: "bc" }), "waitingFor a");
+  assert.equal(said("stored", { reader: "b", group: "ab", signed: "ab", stored: "b" }), "waitingFor a");
 });
 
 test("a post behind another does not blame its author, who may be online", () => {
-  assert.equal(said("sent", { reader: "b", isQueued: true }), "queued a");
-  assert.equal(said("sent", { isQueued: true }), "needsYou");
+  assert.equal(said("sent", { reader: "b", isQueued: true }), "queuedBehindPost a");
+  assert.equal(said("sent", { isQueued: true }), "mustBeOnline");
 });
 
 test("no wait is shown for a fresh post, for a preview, or in a final state", () => {

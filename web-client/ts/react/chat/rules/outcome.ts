@@ -24,8 +24,11 @@ export const overdueInMs = (now: number, since = now): number => Math.max(Math.m
  * `ChatLabels`.
  */
 export type Outcome =
-  | { readonly kind: "sending" | "notLeft" | "sent" | "needsYou" | "certified" | "failed" }
-  | { readonly kind: "waitsFor" | "waitsThenNeedsYou" | "queued"; readonly members: readonly Party[] };
+  | { readonly kind: "sending" | "waitingToSend" | "sent" | "mustBeOnline" | "certified" | "certificationFailed" }
+  | {
+      readonly kind: "waitingFor" | "waitingThenMustBeOnline" | "queuedBehindPost";
+      readonly members: readonly Party[];
+    };
 
 /**
  * What the chat's banners already say about pending posts. Rows omit this information, so that each wait is reported
@@ -91,8 +94,8 @@ function areNoticed(parties: readonly Party[], { members, noticed }: OutcomeFact
 export function outcomeOf(row: Row, facts: OutcomeFacts, isOverdue: boolean): Outcome {
   const { status, progress } = row;
   if (progress === undefined) return { kind: "certified" };
-  if (status === "failed") return { kind: "failed" };
-  if (status === "waiting") return { kind: isOverdue ? "notLeft" : "sending" };
+  if (status === "failed") return { kind: "certificationFailed" };
+  if (status === "waiting") return { kind: isOverdue ? "waitingToSend" : "sending" };
   if (facts.isFinal) return { kind: "sent" };
   const isOwn = row.author === facts.own;
   // For the user's own post, "Sent" would suggest that it is safe to leave.
@@ -104,7 +107,7 @@ export function outcomeOf(row: Row, facts: OutcomeFacts, isOverdue: boolean): Ou
   // Name the awaited members even if a banner already does. Otherwise the status would suggest that the user only has
   // to stay online for the post to be certified.
   if (isOwn && row.needsAuthor && !facts.noticed?.asksToComeBack)
-    return members.length > 0 ? { kind: "waitsThenNeedsYou", members } : { kind: "needsYou" };
+    return members.length > 0 ? { kind: "waitingThenMustBeOnline", members } : { kind: "mustBeOnline" };
   if (members.length === 0 || areNoticed(members, facts)) return { kind: "sent" };
-  return { kind: facts.isQueued ? "queued" : "waitsFor", members };
+  return { kind: facts.isQueued ? "queuedBehindPost" : "waitingFor", members };
 }

@@ -58,8 +58,8 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
     const isFirstNew = row.key === reading.firstNew;
     return (
       <Fragment key={row.key}>
-        {row.followsGap && <li className="conclave-gap">{labels.gap}</li>}
-        {isFirstNew && <li className="conclave-first-new">{labels.firstNew}</li>}
+        {row.followsGap && <li className="conclave-gap">{labels.gapDivider}</li>}
+        {isFirstNew && <li className="conclave-first-new">{labels.unreadDivider}</li>}
         <PostItem
           row={row}
           isChanged={view.changedRows.includes(row.key)}
@@ -110,12 +110,12 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
         onKeyDown={onEndKey}
         aria-busy={isLoading || reading.isLoadingUnread}
         aria-label={labels.posts}
-        aria-description={labels.postsKeys}
+        aria-description={labels.keyboardHelp}
       >
         <div>
-          {hasOlder && <Button label={labels.older} onPress={andFocus(() => void view.loadOlder())} />}
+          {hasOlder && <Button label={labels.showOlder} onPress={andFocus(() => void view.loadOlder())} />}
           {!hasOlder && !error && view.unregistered.length === 0 && (
-            <p className="conclave-hint">{isLoading ? labels.loading : labels.beginning}</p>
+            <p className="conclave-hint">{isLoading ? labels.loading : labels.conversationStart}</p>
           )}
           <ol className="conclave-items" onKeyDown={onKeyDown}>
             {items}
