@@ -63,10 +63,10 @@ test("a card keeps its post's other parts and its JSON, takes one reply, and kno
   await using ben = await Endpoint.open(optionsOf("ben"));
   const offer = await ben.send(ann.address, [{ type: "text", text: "Chairs" }, data({ price: 5 }), data({ vat: 8 })]);
   const page = draw(t, ben.address);
-  await page.find(".conclave-last", 'Chairs\n5 francs, says agent:ben\n{"vat":8}');
+  await page.find(".conclave-preview", 'Chairs\n5 francs, says agent:ben\n{"vat":8}');
   const { row, reply } = await page.whenOpen(5);
   assert.equal(page.cards[0].canReply, false);
-  assert.match((await page.find(".conclave-spoken")).getAttribute("data-text"), /5 francs/);
+  assert.match((await page.find(".conclave-sr-only")).getAttribute("data-text"), /5 francs/);
   assert.equal(row.from, ben.address);
   assert.deepEqual(page.texts(".conclave-bubble > .conclave-post-text"), ["Chairs", '{"vat":8}']);
   assert.deepEqual(page.texts(".conclave-card details [data-kind=data]"), ['{"price":5}']);
@@ -159,7 +159,7 @@ test("hostile data is shown as JSON, and no callback that throws removes the app
   await until("the warnings", () => warned().length >= props.length);
   await eve.send(ann.address, [data({ price: "\u200b5" })]);
   await page.find("[data-mark=disguise]");
-  await page.find(".conclave-last", "⟨U+200B⟩5 francs");
+  await page.find(".conclave-preview", "⟨U+200B⟩5 francs");
   assert.deepEqual(page.texts(".conclave-bubble > *"), ["null", '{"price":{"secret":1}}', '{"price":"⟨U+200B⟩5"}']);
   assert.deepEqual(warned().sort(), props);
   assert.doesNotMatch(warnings.join(), /secret/);
@@ -197,6 +197,6 @@ test("a title stands beside the members' names in both components", async (t) =>
   await fay.send(ann.address, "Hello");
   const title = "Oak\u200b table";
   const page = draw(t, fay.address, { title, titleOf: ({ address }) => (address === fay.address ? title : undefined) });
-  for (const place of ["h2", ".conclave-line"]) await page.find(`${place} .conclave-title + .conclave-names`, "fay");
+  for (const place of ["h2", ".conclave-summary"]) await page.find(`${place} .conclave-title + .conclave-names`, "fay");
   assert.deepEqual(page.texts(".conclave-title"), Array(2).fill("Oak⟨U+200B⟩ table"));
 });

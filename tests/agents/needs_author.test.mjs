@@ -102,7 +102,7 @@ test("a bid behind a greeting says that it needs its author, and the others read
     ".conclave-notice":
       /^Waiting for ben, cem and dan \(since [^|]* You will need to be online again for your last post [^|]*$/,
     ".conclave-outcome": /^Certified \| Sent, not certified \| Sent, not certified$/,
-    ".conclave-when": /^Come back to finish sending$/,
+    ".conclave-summary-time": /^Come back to finish sending$/,
   });
   await goOnWithout(ann);
   await assertSays(ben, address, {

@@ -192,7 +192,7 @@ async function assertModel(position, { parts, quotation, marks }) {
 async function assertList({ parts, marks }) {
   const start = parts.flatMap(({ text, data }) => text ?? data ?? []).join("\n") || parts[0].file;
   const line = await rendered(ConversationList, {}, (page) => {
-    const last = page.querySelector(`[data-address="${ben.address}"] .conclave-last`);
+    const last = page.querySelector(`[data-address="${ben.address}"] .conclave-preview`);
     return last?.querySelector("bdi:last-child")?.textContent === start ? last : undefined;
   });
   assert.equal(/retired/i.test(line.textContent), marks.includes("retired"));

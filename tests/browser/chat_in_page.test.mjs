@@ -103,7 +103,7 @@ describe("a chat in an app's page", () => {
   async function receive(content, text = content) {
     await ben.send("agent:ann", content);
     await showsCertified(page, text);
-    await page.locator(".conclave-last", { hasText: text.slice(0, 20) }).waitFor();
+    await page.locator(".conclave-preview", { hasText: text.slice(0, 20) }).waitFor();
   }
 
   // Only a new address causes the event `load`.
@@ -127,7 +127,9 @@ describe("a chat in an app's page", () => {
     await draw({ className: "any" });
     const looksWith = async (sheet) => {
       await useSheet(sheet);
-      const parts = page.locator(".any, .conclave-bubble, .conclave-line, .conclave-field, .conclave-bar > button, h2");
+      const parts = page.locator(
+        ".any, .conclave-bubble, .conclave-summary, .conclave-field, .conclave-bar > button, h2",
+      );
       const styles = ["display", "borderWidth", "borderRadius", "padding", "backgroundColor", "fontSize"];
       return parts.evaluateAll(
         (all, names) => all.map((one) => names.map((name) => getComputedStyle(one)[name])),
@@ -183,12 +185,12 @@ describe("a chat in an app's page", () => {
     );
     await page.keyboard.press("ArrowUp");
     assert.match(await nameOf("document.activeElement"), /^ben \(agent\): I offer 5 million\b.* [AP]M Certified #1$/);
-    assert.match(await nameOf("document.querySelector('.conclave-line')"), /^ben agent \S.* Long terms\./);
+    assert.match(await nameOf("document.querySelector('.conclave-summary')"), /^ben agent \S.* Long terms\./);
   });
 
   /** Runs in the page. Returns whether the first letter of each text with `word` is drawn, and not clipped. */
   function startsInSight(main, word) {
-    const texts = [...main.querySelectorAll(":is(.conclave-line, .conclave-bar) *")].flatMap((one) => [
+    const texts = [...main.querySelectorAll(":is(.conclave-summary, .conclave-bar) *")].flatMap((one) => [
       ...one.childNodes,
     ]);
     return texts

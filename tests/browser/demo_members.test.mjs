@@ -25,10 +25,10 @@ describe("the demo with many agents", () => {
     const carol = await agent("carol");
     await carol.talkTo(bob.name);
     await carol.say("hello");
-    const line = bob.page.locator(".conclave-line", { hasText: carol.name });
+    const line = bob.page.locator(".conclave-summary", { hasText: carol.name });
     await line.getByText("Invitation").waitFor();
     assert.match(
-      await bob.page.locator(".conclave-line").first().textContent(),
+      await bob.page.locator(".conclave-summary").first().textContent(),
       /second/,
       "a known agent stays on top",
     );

@@ -241,7 +241,7 @@ describe("the demo's playground", () => {
       assert.equal(await page.locator('[id$="-pane"]:visible').count(), 1);
       await assertAccessibleInBothThemes(page);
     }
-    await page.locator(".conclave-line").press("Enter");
+    await page.locator(".conclave-summary").press("Enter");
   });
 
   test("a second window joins by the link; its post is marked as unread, and a draft is kept", async () => {
@@ -256,14 +256,14 @@ describe("the demo's playground", () => {
     await friend.say("may I join?");
     await friend.holds(["may I join?"]);
     await page
-      .locator(".conclave-line")
+      .locator(".conclave-summary")
       .filter({ hasText: /may I join\?.*1 unread/ })
       .click();
     await page.locator(".conclave-first-new").waitFor();
     await byId("show-signatures").check();
     await receipt("may I join?", "Signed by You, Ada, Ben, friend, and Tally");
-    assert.match(await page.locator(".conclave-line").last().textContent(), /may I join\?/, "a stranger is last");
-    await page.locator(".conclave-line").filter({ hasNotText: "may I join?" }).click();
+    assert.match(await page.locator(".conclave-summary").last().textContent(), /may I join\?/, "a stranger is last");
+    await page.locator(".conclave-summary").filter({ hasNotText: "may I join?" }).click();
     assert.equal(await guest.field.inputValue(), "a draft");
     await second.close();
   });

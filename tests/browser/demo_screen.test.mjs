@@ -162,7 +162,7 @@ describe("a chat on a small phone", () => {
       const [download] = await Promise.all([page.waitForEvent("download"), card.getByRole("button").click()]);
       assert.equal(download.suggestedFilename(), await card.locator("bdi").textContent());
     }
-    const line = page.locator(".conclave-last").filter({ hasText: /\.pdf$/ });
+    const line = page.locator(".conclave-preview").filter({ hasText: /\.pdf$/ });
     assert.ok(await line.evaluate(({ clientWidth, scrollWidth }) => clientWidth > 0 && scrollWidth <= clientWidth));
   });
 });

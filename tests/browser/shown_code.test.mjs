@@ -171,7 +171,7 @@ describe("the code that we show", () => {
   });
 
   const field = (page) => page.getByRole("textbox", { name: "Message" });
-  const choose = (page) => page.locator(".conclave-line", { hasText: "bob" }).click();
+  const choose = (page) => page.locator(".conclave-summary", { hasText: "bob" }).click();
   const write = (page, text) =>
     field(page)
       .fill(text)
@@ -327,7 +327,7 @@ describe("the code that we show", () => {
     const page = await visitApp(context, "counter", imports, element);
     const hasRead = async (...texts) => {
       await shows(page, ...texts);
-      const line = page.locator(".conclave-line", { hasText: texts.at(-1), hasNotText: "unread" });
+      const line = page.locator(".conclave-summary", { hasText: texts.at(-1), hasNotText: "unread" });
       await line.waitFor();
     };
     await isRegistered("counter");

@@ -49,7 +49,7 @@ const COOKIE = { cookie: `stand-in-user=${USER}` };
 const ANN = "ann@example.org";
 const PHONE = { viewport: { width: 390, height: 844 } };
 
-const lineOf = (page, name) => page.locator(".conclave-line", { hasText: name });
+const lineOf = (page, name) => page.locator(".conclave-summary", { hasText: name });
 
 describe("the quick start", () => {
   const user = new UserMachine();
@@ -219,7 +219,7 @@ describe("the quick start", () => {
     const phone = await app.signIn(await app.newDevice(PHONE));
     await phone.getByText(why).waitFor();
     await assertAccessibleInBothThemes(phone);
-    assert.equal(await phone.locator(".conclave-line").count(), 0);
+    assert.equal(await phone.locator(".conclave-summary").count(), 0);
     await press(phone, "Chat with the assistant");
     await send(phone, "From my new phone");
     await showsCertified(phone, "your 4 words");

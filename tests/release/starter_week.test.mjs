@@ -94,7 +94,7 @@ class Device {
 
   /** Finds a new conversation in the list, and opens it. */
   async receives(text) {
-    await this.page.locator(".conclave-line", { hasText: text }).click();
+    await this.page.locator(".conclave-summary", { hasText: text }).click();
     await showsCertified(this.page, text);
   }
 

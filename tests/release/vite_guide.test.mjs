@@ -123,7 +123,7 @@ describe("the guide for an existing app", () => {
 
     const second = await seller.context.newPage();
     await second.goto(origin);
-    await second.locator(".conclave-line", { hasText: "ann" }).click();
+    await second.locator(".conclave-summary", { hasText: "ann" }).click();
     await seller.subscribeBy(second, () => send(second, "Yes"));
     await showsCertified(buyer, "Yes");
     await seller.goAway(second);

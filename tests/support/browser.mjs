@@ -164,7 +164,7 @@ export class AgentWindow {
    * @param {string} address
    */
   async join(address) {
-    const item = this.page.locator(`.conclave-line[data-address="${address}"]`);
+    const item = this.page.locator(`.conclave-summary[data-address="${address}"]`);
     await item.waitFor();
     await item.click();
     await byId(this.page, "conversation").waitFor();

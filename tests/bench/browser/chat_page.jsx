@@ -61,7 +61,7 @@ const all = (selector) => [...document.querySelectorAll(selector)];
 
 function showsAsRead(text) {
   const newest = all(".conclave-post[data-status=certified]").at(-1);
-  const [line] = all(".conclave-line[aria-current]");
+  const [line] = all(".conclave-summary[aria-current]");
   // The list shortens a text.
   const hasText = (element) => element?.textContent.includes(text.slice(0, 20));
   return hasText(newest) && hasText(line) && line.querySelector(".conclave-badge") === null;
@@ -89,7 +89,7 @@ window.app = {
 
   /** Opens a conversation of the list. Returns whether it is there. */
   select(address) {
-    const [line] = all(`.conclave-line[data-address="${address}"]`);
+    const [line] = all(`.conclave-summary[data-address="${address}"]`);
     line?.click();
     return line !== undefined;
   },
@@ -128,7 +128,7 @@ window.app = {
 
   shownAt: () => shownAt,
 
-  lines: () => all(".conclave-line").length,
+  lines: () => all(".conclave-summary").length,
 
   posts: () => all(".conclave-post").length,
 

@@ -114,7 +114,7 @@ export function Chat(props: ChatProps): ReactNode {
   return (
     <div ref={withStyles} className={`conclave-chat ${className}`} {...handlers}>
       {address === undefined || address === null ? (
-        <div className="conclave-choose">
+        <div className="conclave-placeholder">
           {error ? <Alert text={labels.error(error)} /> : labels.chooseConversation}
           {children}
         </div>

@@ -56,7 +56,7 @@ interface LineWording {
 function FileName({ name }: { readonly name: string }): ReactNode {
   const [stem, ending] = name.split(/(?=\.[^.]*$)/);
   return (
-    <bdi className="conclave-last-file" dir="ltr" translate="no">
+    <bdi className="conclave-preview-file" dir="ltr" translate="no">
       <span dir="auto">{stem}</span>
       {ending}
     </bdi>
@@ -110,7 +110,7 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
     <li>
       <button
         type="button"
-        className="conclave-line"
+        className="conclave-summary"
         data-address={address}
         aria-current={isSelected || undefined}
         onClick={() => onSelect(sharedAddress)}
@@ -118,10 +118,10 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
         <Faces parties={members} show={show} />
         {title && <Title text={title} />}
         <Names parties={members} show={show} />
-        <span className="conclave-when">
+        <span className="conclave-summary-time">
           {status === undefined ? time && show.time(time) : <b>{labels[status]}</b>}
         </span>
-        <span className="conclave-last">
+        <span className="conclave-preview">
           {last?.isRetired && <b className="conclave-caution">{labels.retiredDevicePrefix} </b>}
           <Preview summary={summary} describeData={describeData} show={show} />
         </span>

@@ -78,7 +78,7 @@ export function Avatar({ name, label = name, isMissing }: AvatarProps): ReactNod
 
 export function Faces({ parties, show }: PartiesProps): ReactNode {
   return (
-    <span className="conclave-faces">
+    <span className="conclave-avatars">
       {usersFirst(parties)
         .slice(0, 2)
         .map((party) => (

@@ -12,8 +12,8 @@ const COLOURS = `
 .conclave-chat, .conclave-conversations {
   --_background: var(--conclave-background, Canvas);
   --_text: var(--conclave-text, CanvasText);
-  --_quiet: var(--conclave-quiet, color-mix(in srgb, #78867f 60%, var(--_text)));
-  --_line: var(--conclave-line, color-mix(in srgb, var(--_text) 16%, transparent));
+  --_muted: var(--conclave-muted, color-mix(in srgb, #78867f 60%, var(--_text)));
+  --_border: var(--conclave-border, color-mix(in srgb, var(--_text) 16%, transparent));
   --_warning: var(--conclave-warning, color-mix(in srgb, #b87400 60%, var(--_text)));
   --_accent: var(--conclave-accent, color-mix(in srgb, #1c9c74 60%, var(--_text)));
   --_on-accent: var(--_background);
@@ -40,7 +40,7 @@ const OUTER = `
   :where(.conclave-conversations) { overflow-y: auto; }
   :where(.conclave-chat) {
     position: relative; display: flex; flex-direction: column; height: 100%; overflow: hidden;
-    border: 1px solid var(--_line); border-radius: calc(1.75 * var(--_radius)); background: var(--_background);
+    border: 1px solid var(--_border); border-radius: calc(1.75 * var(--_radius)); background: var(--_background);
   }
 }
 :where(.conclave-chat, .conclave-conversations) {
@@ -57,7 +57,7 @@ const COMMON = `
 .conclave-items, .conclave-items > li { margin: 0; padding: 0; list-style: none; text-align: start; }
 :is(.conclave-export, .conclave-notice, .conclave-unsent, .conclave-buttons, .conclave-post, .conclave-bubble) > :is(p, details) { margin: 0; }
 :is(.conclave-chat, .conclave-conversations) :focus-visible { outline: 2px solid; outline-color: var(--_accent); outline-offset: -2px; }
-.conclave-hint { color: var(--_quiet); font-size: 0.8125rem; }
+.conclave-hint { color: var(--_muted); font-size: 0.8125rem; }
 .conclave-alert { margin: 0; color: var(--_danger); font-size: 0.8125rem; }
 .conclave-caution { color: var(--_warning); font-size: 0.8125rem; }
 
@@ -70,7 +70,7 @@ const COMMON = `
 .conclave-action.conclave-action:focus-visible { outline-offset: 2px; }
 .conclave-action:hover { border-color: var(--_text); }
 .conclave-action.conclave-primary { border-color: var(--_accent); background: var(--_accent); color: var(--_on-accent); }
-.conclave-action[aria-disabled] { border-color: var(--_line); color: var(--_quiet); cursor: default; }
+.conclave-action[aria-disabled] { border-color: var(--_border); color: var(--_muted); cursor: default; }
 .conclave-action[data-icon] { width: 2.5rem; height: 2.5rem; padding: 0; border-color: transparent; border-radius: 50%; background: none; color: inherit; }
 .conclave-action[data-icon]:hover { background: color-mix(in srgb, currentColor 14%, transparent); }
 .conclave-action.conclave-action[data-icon]:focus-visible { outline-color: currentColor; outline-offset: -2px; }
@@ -91,41 +91,41 @@ const COMMON = `
 .conclave-avatar[data-missing] { border: 1px dashed var(--_edge); background: transparent; scale: 0.9; }
 .conclave-avatar[data-missing]::before { content: none; }
 @media (prefers-reduced-motion: no-preference) { .conclave-steps .conclave-avatar { transition: background 0.25s, scale 0.25s; } }
-.conclave-faces { --_size: 2.25rem; flex: none; display: flex; }
-.conclave-faces:empty { display: none; }
-.conclave-faces > :not(:only-child) { --_size: 1.375rem; }
-.conclave-faces > * + * { margin-top: 0.875rem; margin-inline-start: -0.5rem; }
+.conclave-avatars { --_size: 2.25rem; flex: none; display: flex; }
+.conclave-avatars:empty { display: none; }
+.conclave-avatars > :not(:only-child) { --_size: 1.375rem; }
+.conclave-avatars > * + * { margin-top: 0.875rem; margin-inline-start: -0.5rem; }
 .conclave-names { display: block; overflow: hidden; font-weight: 600; text-overflow: ellipsis; white-space: nowrap; }
-.conclave-names > :not(:last-child)::after { content: ", "; color: var(--_quiet); }
+.conclave-names > :not(:last-child)::after { content: ", "; color: var(--_muted); }
 .conclave-title { display: block; width: fit-content; max-width: 100%; overflow: hidden; font-weight: 600; text-overflow: ellipsis; white-space: nowrap; }
 .conclave-title + .conclave-names { font-size: 0.8125rem; font-weight: 400; }
 .conclave-names small {
-  display: inline; padding: 0 0.4rem; border: 1px solid var(--_line); border-radius: 1rem; color: var(--_quiet); font-size: 0.6875rem; font-weight: 400;
+  display: inline; padding: 0 0.4rem; border: 1px solid var(--_border); border-radius: 1rem; color: var(--_muted); font-size: 0.6875rem; font-weight: 400;
 }
 `;
 
 const LIST = `
 .conclave-conversations > :is(p, details, .conclave-action) { width: auto; margin: 0.75rem 0.625rem; }
 .conclave-conversations summary { padding-block: 0.5rem; cursor: pointer; }
-.conclave-line {
+.conclave-summary {
   position: relative; display: grid; grid-template-columns: 2.25rem minmax(0, 1fr) auto; gap: 0 0.625rem; align-items: center; width: 100%; margin: 0;
   padding: 0.625rem; border: 0; border-radius: var(--_radius); background: none; color: inherit; font: inherit; font-size: 0.875rem; text-align: start; cursor: pointer;
 }
-.conclave-line:hover { background: var(--_sunken); }
-.conclave-line[aria-current] { background: color-mix(in srgb, var(--_accent) 12%, transparent); }
-.conclave-line > .conclave-faces { grid-row: 1 / 3; }
-.conclave-line > .conclave-title + .conclave-names { grid-area: 2 / 2 / 3 / 4; }
-.conclave-when { color: var(--_quiet); font-size: 0.75rem; white-space: nowrap; }
-.conclave-when > b { color: var(--_warning); font-weight: 600; }
-.conclave-last { grid-column: 2; display: flex; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; white-space: pre; }
+.conclave-summary:hover { background: var(--_sunken); }
+.conclave-summary[aria-current] { background: color-mix(in srgb, var(--_accent) 12%, transparent); }
+.conclave-summary > .conclave-avatars { grid-row: 1 / 3; }
+.conclave-summary > .conclave-title + .conclave-names { grid-area: 2 / 2 / 3 / 4; }
+.conclave-summary-time { color: var(--_muted); font-size: 0.75rem; white-space: nowrap; }
+.conclave-summary-time > b { color: var(--_warning); font-weight: 600; }
+.conclave-preview { grid-column: 2; display: flex; overflow: hidden; color: var(--_muted); font-size: 0.8125rem; white-space: pre; }
 /* Truncate each text in its own box, or text that runs against the page's direction would lose its start. */
-.conclave-last > bdi, .conclave-last-file > span, :is(.conclave-line, .conclave-author) > .conclave-names bdi {
+.conclave-preview > bdi, .conclave-preview-file > span, :is(.conclave-summary, .conclave-author) > .conclave-names bdi {
   display: inline-block; max-width: 100%; overflow: hidden; text-overflow: ellipsis; vertical-align: bottom; white-space: nowrap;
 }
-.conclave-last > bdi:last-child { flex: 1 0 50%; max-width: max-content; }
-.conclave-last > b ~ bdi:last-child { flex-basis: 25%; }
-.conclave-last > .conclave-last-file { display: flex; }
-.conclave-last:last-child { grid-column: 2 / 4; }
+.conclave-preview > bdi:last-child { flex: 1 0 50%; max-width: max-content; }
+.conclave-preview > b ~ bdi:last-child { flex-basis: 25%; }
+.conclave-preview > .conclave-preview-file { display: flex; }
+.conclave-preview:last-child { grid-column: 2 / 4; }
 .conclave-badge {
   justify-self: end; padding: 0 0.45rem; border-radius: 1rem; background: var(--_accent); color: var(--_on-accent); font-size: 0.75rem; font-weight: 600;
 }
@@ -138,24 +138,24 @@ const LIST = `
  */
 const FRAME = `
 .conclave-chat > * { --_inset: max(12px, 2.5%, 50% - 24rem); flex: auto; display: flex; flex-direction: column; height: 100%; overflow: hidden auto; }
-.conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; flex-basis: 12rem; padding: 1rem; color: var(--_quiet); }
+.conclave-chat > .conclave-placeholder { gap: 0.75rem; align-items: center; justify-content: center; flex-basis: 12rem; padding: 1rem; color: var(--_muted); }
 /* Posts that arrive during a drag count as seen, so the overlay must not hide them. */
 .conclave-chat > .conclave-drop {
   position: absolute; inset: 0.375rem; justify-content: end; height: auto; border: 2px dashed; border-radius: var(--_radius); pointer-events: none;
   background: color-mix(in srgb, currentColor 10%, transparent); color: var(--_accent); font-weight: 600; text-align: center;
 }
 .conclave-drop > span { padding: 1.125rem; background: var(--_background); }
-.conclave-chat > .conclave-drop[data-effect="none"] { color: var(--_quiet); }
-.conclave-bar { flex: none; display: flex; flex-wrap: wrap; gap: 0.25rem 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
-.conclave-bar > .conclave-faces + div { flex: 1 4.5rem; min-width: 0; }
+.conclave-chat > .conclave-drop[data-effect="none"] { color: var(--_muted); }
+.conclave-bar { flex: none; display: flex; flex-wrap: wrap; gap: 0.25rem 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_border); }
+.conclave-bar > .conclave-avatars + div { flex: 1 4.5rem; min-width: 0; }
 .conclave-bar h2 { margin: 0; padding: 0; border: 0; color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
 .conclave-bar .conclave-title { display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 3; white-space: normal; }
 /* Never truncate the names: users must see who can read their posts. */
 .conclave-bar .conclave-names { white-space: normal; }
-@media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar h2 { font-size: 0.875rem; } }
+@media (max-width: 30rem) { .conclave-bar > .conclave-avatars { display: none; } .conclave-bar h2 { font-size: 0.875rem; } }
 .conclave-export:not(:empty) {
   display: grid; gap: 0.5rem; min-height: 3rem; padding: 0.75rem 1rem; overflow-y: auto;
-  border-bottom: 1px solid var(--_line); background: var(--_sunken); font-size: 0.8125rem;
+  border-bottom: 1px solid var(--_border); background: var(--_sunken); font-size: 0.8125rem;
 }
 .conclave-export code { display: block; padding: 0; background: none; color: inherit; font-size: inherit; -webkit-user-select: all; user-select: all; }
 
@@ -166,7 +166,7 @@ const FRAME = `
 }
 .conclave-notice > p { flex: 1 12rem; overflow: hidden; }
 .conclave-notice:is([data-kind="error"], [data-kind="changedKey"], [data-kind="postsChanged"]) { --_tone: var(--_danger); }
-.conclave-notice:is([data-kind="ended"], [data-kind="onOtherDevice"], [data-kind="checkingPosts"], [data-kind="olderUnreadPosts"], [data-kind="skippedUnreadPosts"], [data-kind="postsNotShown"], [data-kind="waitingForMembers"]:not([data-needs-you])) { --_tone: var(--_quiet); }
+.conclave-notice:is([data-kind="ended"], [data-kind="onOtherDevice"], [data-kind="checkingPosts"], [data-kind="olderUnreadPosts"], [data-kind="skippedUnreadPosts"], [data-kind="postsNotShown"], [data-kind="waitingForMembers"]:not([data-needs-you])) { --_tone: var(--_muted); }
 `;
 
 const POSTS = `
@@ -212,12 +212,12 @@ const POSTS = `
 .conclave-quote .conclave-names small { border-color: inherit; color: inherit; }
 /* Containment stops a card from painting over its post's marks. */
 .conclave-card {
-  contain: paint; overflow-x: auto; margin-inline: -0.375rem; padding: 0.625rem 0.75rem 0.25rem; border: 1px solid var(--_line);
+  contain: paint; overflow-x: auto; margin-inline: -0.375rem; padding: 0.625rem 0.75rem 0.25rem; border: 1px solid var(--_border);
   border-radius: calc(1.5 * var(--_radius)); background: var(--_background); color: var(--_text);
 }
 /* Set per card, because toggling the attribute on the scroller would restyle every post. */
 .conclave-card[data-moved] > div * { pointer-events: none !important; }
-.conclave-card > details > summary { width: fit-content; padding: 0.375rem 0.25rem; color: var(--_quiet); font-size: 0.75rem; cursor: pointer; }
+.conclave-card > details > summary { width: fit-content; padding: 0.375rem 0.25rem; color: var(--_muted); font-size: 0.75rem; cursor: pointer; }
 .conclave-card > details > .conclave-post-text { margin-bottom: 0.5rem; }
 /* The padding stops containment from clipping focus rings. */
 .conclave-formatted > div { contain: paint; overflow-x: auto; margin: -0.125rem; padding: 0.125rem; }
@@ -237,36 +237,36 @@ const POSTS = `
 .conclave-receipt {
   --_size: 1.125rem;
   display: flex; flex-wrap: wrap; gap: 0 0.625rem; align-items: center; width: fit-content; min-height: 1.75rem; padding-block: 0.25rem;
-  border-radius: var(--_radius); color: var(--_quiet); font-size: 0.75rem; list-style: none; cursor: pointer;
+  border-radius: var(--_radius); color: var(--_muted); font-size: 0.75rem; list-style: none; cursor: pointer;
 }
 /* Screen readers only. Find and copy skip generated content, and its alt text (after the slash) needs no layout. */
-.conclave-spoken { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
-.conclave-spoken::before { content: attr(data-text); content: "." / attr(data-text); }
+.conclave-sr-only { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
+.conclave-sr-only::before { content: attr(data-text); content: "." / attr(data-text); }
 .conclave-receipt::-webkit-details-marker { display: none; }
 .conclave-post[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; text-align: end; }
 /* Stops a right-to-left page from reordering "7:15 AM". */
-.conclave-time, .conclave-outcome, .conclave-when { unicode-bidi: plaintext; }
+.conclave-time, .conclave-outcome, .conclave-summary-time { unicode-bidi: plaintext; }
 .conclave-time { margin-inline-end: 0.25rem; }
 .conclave-outcome { color: var(--_warning); }
 .conclave-receipt:hover .conclave-outcome { text-decoration: underline; }
 .conclave-post[data-status="certified"] .conclave-outcome { color: var(--_accent); }
 .conclave-post[data-status="certified"] .conclave-outcome::before { content: "✓ "; content: "✓ " / ""; }
 .conclave-post[data-status="failed"] .conclave-outcome { color: var(--_danger); }
-.conclave-quorum { color: var(--_quiet); font-size: 0.75rem; }
+.conclave-quorum { color: var(--_muted); font-size: 0.75rem; }
 .conclave-post[data-mine] .conclave-quorum { text-align: end; }
 .conclave-steps { display: none; gap: 0.5rem; }
 .conclave-post [open] > .conclave-receipt .conclave-steps { display: flex; }
 .conclave-steps > * { display: flex; gap: 1px; align-items: center; }
 .conclave-steps > * > span:first-child { margin-inline-end: 0.2rem; }
 
-.conclave-chat .conclave-aside { margin-block: 0.75rem; color: var(--_quiet); font-size: 0.8125rem; text-align: center; }
+.conclave-chat .conclave-aside { margin-block: 0.75rem; color: var(--_muted); font-size: 0.8125rem; text-align: center; }
 .conclave-chat .conclave-first-new { display: flex; gap: 0.5rem; align-items: center; margin-top: 0.5rem; color: var(--_danger); font-size: 0.75rem; font-weight: 600; }
-.conclave-chat .conclave-gap { display: flex; gap: 0.5rem; align-items: center; margin-block: 0.75rem; color: var(--_quiet); font-size: 0.8125rem; }
+.conclave-chat .conclave-gap { display: flex; gap: 0.5rem; align-items: center; margin-block: 0.75rem; color: var(--_muted); font-size: 0.8125rem; }
 .conclave-gap::before, .conclave-gap::after { content: ""; flex: 1; border-top: 1px dashed; }
 .conclave-first-new::before { content: ""; flex: 1; border-top: 1px solid; }
 
 .conclave-attachment {
-  display: flex; flex-wrap: wrap; gap: 0.375rem 0.75rem; align-items: center; padding: 0.5rem 0.625rem; border: 1px solid var(--_line);
+  display: flex; flex-wrap: wrap; gap: 0.375rem 0.75rem; align-items: center; padding: 0.5rem 0.625rem; border: 1px solid var(--_border);
   border-radius: calc(1.5 * var(--_radius)); background: var(--_background); color: var(--_text); font-size: 0.875rem; line-height: 1.35;
 }
 /* File icon: a page with a clipped corner. */
@@ -275,7 +275,7 @@ const POSTS = `
 }
 .conclave-attachment > span { flex: 1; display: grid; min-width: 4rem; }
 .conclave-attachment bdi { overflow: hidden; font-weight: 600; }
-.conclave-attachment small { color: var(--_quiet); unicode-bidi: plaintext; }
+.conclave-attachment small { color: var(--_muted); unicode-bidi: plaintext; }
 .conclave-chat .conclave-post-text a { outline-color: currentColor; color: inherit; font: inherit; text-decoration: underline; }
 .conclave-chat progress { width: 100%; accent-color: var(--_accent); }
 `;
@@ -354,11 +354,11 @@ const COMPOSER = `
   flex: 1; min-width: 0; min-height: 0; max-height: min(25dvh, 8.5rem); margin: 0; padding: 0.5rem 0.25rem; border: 0; outline: 0; box-shadow: none;
   background: none; color: inherit; font: inherit; font-size: 1rem; line-height: 1.5; resize: none;
 }
-.conclave-field > ::placeholder { color: var(--_quiet); }
+.conclave-field > ::placeholder { color: var(--_muted); }
 .conclave-field > input { display: none; }
 .conclave-field > button {
   flex: none; display: grid; place-items: center; width: 2.5rem; height: 2.5rem; min-height: 0; margin: 0; padding: 0;
-  border: 0; border-radius: 50%; background: none; color: var(--_quiet); cursor: pointer;
+  border: 0; border-radius: 50%; background: none; color: var(--_muted); cursor: pointer;
 }
 .conclave-field > button:is(:hover, [aria-disabled="true"]) { background: var(--_sunken); }
 .conclave-field > .conclave-primary[aria-disabled="false"] { background: var(--_accent); color: var(--_on-accent); }
@@ -372,7 +372,7 @@ const COMPOSER = `
 const FORCED_COLOURS = `
 @media (forced-colors: active) {
   .conclave-chat, .conclave-conversations { --_on-accent: CanvasText; }
-  .conclave-line[aria-current]:not(:focus-visible), .conclave-badge { outline: 1px solid; outline-offset: -1px; }
+  .conclave-summary[aria-current]:not(:focus-visible), .conclave-badge { outline: 1px solid; outline-offset: -1px; }
   .conclave-notices > * { border-top: 1px solid; }
   .conclave-attachment::before { background: CanvasText; }
   .conclave-action[aria-disabled], .conclave-field > [aria-disabled="true"] { color: GrayText; }

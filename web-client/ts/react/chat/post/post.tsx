@@ -107,7 +107,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
         <summary className="conclave-receipt" tabIndex={isLast ? 0 : -1}>
           <span
-            className="conclave-spoken"
+            className="conclave-sr-only"
             data-text={labelOf({ ...row, text }, props.isChanged, show)}
             aria-live="off"
           />
