@@ -54,7 +54,7 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
         .find(|offered| offered.trim() == SUBPROTOCOL)?;
     let settings = environment::settings(&platform.env).ok()?;
     // A page from a disallowed origin must not consume the memory allowance of its visitor's IP address.
-    caller::check_arrival(upgrade, &settings).ok()?;
+    caller::check_access(upgrade, &settings).ok()?;
     // A handshake's headers never change, but a cookie can be renewed or replaced by another user's. Each
     // call must present the current login, so if the headers may carry a login, calls must use HTTP.
     let calls_max = if upgrade.may_carry_login() {

@@ -8,7 +8,7 @@ use std::{
 use conclave_credentials::{Caller as Credential, Rejection, bearer, public_path};
 use conclave_grpc_web::{Code, Status, cors::AGENT_HEADER};
 use conclave_limits::{Caller, CallerId, Login, rate_limited, retry_delay_ms};
-use conclave_operations::configuration::{Arrival, OPERATOR, Privilege, Settings, is_embedded, is_forwarded};
+use conclave_operations::configuration::{AccessRequest, OPERATOR, Privilege, Settings};
 use worker::{RateLimiter, console_warn};
 
 use crate::{
@@ -36,7 +36,7 @@ impl Call {
     /// Checks the request's origin, login or credential, agent and rate limit, in that order, and sets
     /// `self.caller`.
     pub(crate) async fn admit(&mut self, settings: &Settings) -> Result<(), Status> {
-        check_arrival(&self.head, settings)?;
+        check_access(&self.head, settings)?;
         if public_path::is_public(&self.path) {
             return Ok(());
         }
@@ -87,7 +87,7 @@ impl Call {
             Some(credential) => identify(self.head.address(), credential),
             None if of_app == Login::Absent && settings.credentials.is_none() => {
                 settings
-                    .check_stranger()
+                    .check_anonymous_caller()
                     .inspect_err(|_| self.recording.rejected(Rejection::Missing.reason()))?;
                 anonymous(&self.head)
             }
@@ -148,19 +148,16 @@ pub(crate) async fn check_location_limit(
 }
 
 /// Checks that the deployment accepts requests from the client's address and from the page's origin.
-pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Status> {
-    let url = head.url();
-    let origin = head.header("origin");
-    let arrival = Arrival {
-        url: &url,
-        origin: origin.as_deref(),
-        address: head.address(),
-        is_forwarded: is_forwarded(|name| head.header(name)),
-        is_embedded: is_embedded(|name| head.header(name)),
-        has_app_login: head.app_login().is_some(),
-    };
-    environment::warn_of_address(settings, &arrival);
-    settings.check_arrival(&arrival)
+pub(crate) fn check_access(head: &Head, settings: &Settings) -> Result<(), Status> {
+    let has_app_login = head.app_login().is_some();
+    let request = AccessRequest::new(
+        &head.url(),
+        head.address(),
+        |name| head.header(name),
+        has_app_login,
+    );
+    environment::warn_if_exposed(settings.machine_access(&request));
+    settings.check_access(&request)
 }
 
 /// Returns a guest caller, identified only by IP address, for a request whose credential is absent or not yet

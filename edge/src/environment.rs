@@ -6,7 +6,7 @@ use std::{
 };
 
 use conclave_grpc_web::Status;
-use conclave_operations::configuration::{Arrival, Placement, Settings, Value};
+use conclave_operations::configuration::{MachineAccess, Placement, Settings, Value};
 use conclave_topiclog::platform::{CallError, ObjectName};
 use js_sys::{Array, JSON, Object, Reflect};
 use wasm_bindgen::{JsCast, JsValue};
@@ -18,7 +18,7 @@ thread_local! {
     /// The cached settings. An isolate serves one deployment, and its variables never change during its
     /// lifetime.
     static SETTINGS: OnceCell<Result<Rc<Settings>, Status>> = const { OnceCell::new() };
-    static WARNED_OF_ADDRESS: Cell<bool> = const { Cell::new(false) };
+    static WARNED_OF_EXPOSURE: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Returns the deployment's settings. The first call parses them and logs any errors and warnings.
@@ -55,13 +55,13 @@ fn to_value(value: &JsValue) -> Value {
     text.map_or(Value::Other, Value::Text)
 }
 
-/// Logs a warning if the settings are unsafe for this request. Logs only once per isolate, so that callers
-/// cannot flood the log.
-pub(crate) fn warn_of_address(settings: &Settings, arrival: &Arrival<'_>) {
-    if !WARNED_OF_ADDRESS.get()
-        && let Some(warning) = settings.warning_at(arrival)
+/// Logs a warning if the deployment is publicly reachable with credentials off. Logs only once per isolate,
+/// so that callers cannot flood the log.
+pub(crate) fn warn_if_exposed(access: MachineAccess) {
+    if !WARNED_OF_EXPOSURE.get()
+        && let Some(warning) = access.warning()
     {
-        WARNED_OF_ADDRESS.set(true);
+        WARNED_OF_EXPOSURE.set(true);
         console_warn!("warning: {warning}");
     }
 }

@@ -67,7 +67,7 @@ impl FileRequest {
 
     async fn admit(&self) -> Result<Backend<WorkerPlatform>, Status> {
         let settings = environment::settings(&self.platform.env)?;
-        caller::check_arrival(&self.head, &settings)?;
+        caller::check_access(&self.head, &settings)?;
         let backend = self.platform.backend(&settings.backend);
         // Pass an empty RPC path, which matches no RPC, so that the file request is charged as an ordinary
         // request.

@@ -33,7 +33,10 @@ impl Origin {
 
     /// Returns the origin of an absolute URL and the text that follows it, which is empty or starts with `/`,
     /// `?` or `#`.
-    pub(crate) fn split(text: &str) -> Result<(Self, &str), UrlError> {
+    ///
+    /// # Errors
+    /// Fails in the same cases as [`Origin::of`].
+    pub fn split(text: &str) -> Result<(Self, &str), UrlError> {
         let (scheme, rest) = text.split_once("://").ok_or(UrlError::Scheme)?;
         let (authority, rest) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
         Ok((Self::from_parts(scheme, authority)?, rest))

@@ -1,121 +1,98 @@
 //! Decides which web pages may call a deployment, and whether remote machines may call it without a
-//! credential.
-
-use std::net::IpAddr;
+//! credential. Start at [`Settings::check_access`].
 
 use conclave_grpc_web::Status;
 use conclave_url::Origin;
 
-use crate::configuration::{Settings, Warning};
+use crate::configuration::{
+    Settings, Warning,
+    access_request::{AccessRequest, Initiator, PageOrigin},
+};
 
 /// The operator's settings for who can reach the deployment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Exposure {
     /// Whether remote machines are served even when authentication is off.
-    pub(super) is_open: bool,
+    pub(super) allows_anonymous: bool,
     /// The allowed web origins. If unset, any page may call the deployment, except that a browser on the
     /// deployment's own machine may call it only from a page served by that machine.
-    pub(super) origins: Option<Vec<Allowed>>,
+    pub(super) origins: Option<Vec<OriginPattern>>,
 }
 
 /// An entry of `CONCLAVE_ALLOWED_ORIGINS`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Allowed {
+pub(super) enum OriginPattern {
+    /// Every page, written as `*`.
     Any,
+    /// Every page on a loopback host, written as `localhost`.
     Localhost,
-    Origin(Origin),
+    /// Exactly this origin.
+    Exact(Origin),
     /// The subdomains of this origin's host, written as `https://*.example.org`.
     Subdomains(Origin),
 }
 
-/// The source and destination of an incoming request, as needed for the access checks.
-#[derive(Clone, Copy, Debug)]
-pub struct Arrival<'a> {
-    /// The request's absolute URL, as normalised by the runtime.
-    pub url: &'a str,
-    /// The `origin` header. Only browsers send it.
-    pub origin: Option<&'a str>,
-    /// The client's IP address, if the platform reports it.
-    pub address: Option<IpAddr>,
-    /// Whether the request passed through a proxy, as determined by [`is_forwarded`].
-    pub is_forwarded: bool,
-    /// Whether a browser sent the request to load an element such as `<img>`, to navigate, or in `no-cors`
-    /// mode, as determined by [`is_embedded`].
-    pub is_embedded: bool,
-    /// Whether the request is authenticated by the app's own `authenticate` hook. The hook may read cookies,
-    /// which a browser attaches no matter which page makes the request.
-    pub has_app_login: bool,
+/// Whether the machine that sent a request may use the deployment. This is decided per request because a
+/// Worker has no other way to learn its own address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MachineAccess {
+    /// Allowed, because the request is local, or credentials or the app's login protect the deployment.
+    Protected,
+    /// Allowed although the request is remote and credentials are off, because the operator allows anonymous
+    /// callers.
+    Anonymous,
+    /// Denied, because the request is remote and nothing would authenticate it.
+    Denied,
 }
 
-/// Returns whether a request's headers show that it passed through a proxy. `header` looks up a header by its
-/// lowercase name.
-pub fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
-    // Development servers set `x-forwarded-host` to their own local host name, so this header indicates a
-    // proxy only if it contains a public host.
-    let is_public = |host: String| !leads_to_this_machine(&format!("http://{host}"));
-    ["forwarded", "via", "x-forwarded-for", "x-real-ip"]
-        .into_iter()
-        .any(|name| header(name).is_some())
-        || header("x-forwarded-host").is_some_and(is_public)
-        || header("x-forwarded-proto").is_some_and(|scheme| scheme != "http")
-}
-
-/// Returns whether a browser sent the request for an element such as `<img>`, for a navigation, or without
-/// CORS. Any page can trigger such a request, possibly without an `origin` header, and a real client never
-/// sends one. `header` is as for [`is_forwarded`].
-pub fn is_embedded(header: impl Fn(&str) -> Option<String>) -> bool {
-    header("sec-fetch-dest")
-        .is_some_and(|destination| !["empty", "websocket"].contains(&destination.as_str()))
-        || header("sec-fetch-mode").is_some_and(|mode| mode == "no-cors")
-}
-
-impl Arrival<'_> {
-    /// Returns whether the request came directly from this machine. The host and the client address must both
-    /// be local, with no sign of a proxy, because a remote caller can send `host: localhost`, a hostile page
-    /// can point its own domain at this machine, and a local proxy forwards requests from anyone.
-    fn is_local(&self) -> bool {
-        leads_to_this_machine(self.url) && self.has_local_address() && !self.is_forwarded
-    }
-
-    fn has_local_address(&self) -> bool {
-        self.address
-            .is_none_or(|address| address.to_canonical().is_loopback())
-    }
-
-    /// Returns whether the request may have come from a browser on this machine. A web page chooses the
-    /// request's host name and can add forwarding headers, so neither rules that out. A public host name is
-    /// only trusted if a TLS certificate vouches for it.
-    fn may_be_from_local_browser(&self) -> bool {
-        let has_certified_name =
-            Origin::of(self.url).is_ok_and(|own| own.is_https() && own.public_domain().is_some());
-        self.has_local_address() && !has_certified_name
-    }
-
-    /// Returns whether `origin` is the deployment's own origin. A hostile page can point its own domain at
-    /// the deployment (DNS rebinding), so a domain name is only trusted over TLS. The schemes may differ:
-    /// behind a TLS-terminating proxy, an `https` page calls an `http` URL.
-    fn is_own(&self, origin: &str) -> bool {
-        let (Ok(page), Ok(own)) = (origin.parse::<Origin>(), Origin::of(self.url)) else {
-            return false;
-        };
-        let needs_no_dns = page.is_loopback() || page.domain().is_none();
-        page.authority() == own.authority() && (page.is_https() || needs_no_dns && !own.is_https())
+impl MachineAccess {
+    /// Returns the warning to log if the deployment is publicly reachable with credentials off.
+    #[must_use]
+    pub fn warning(self) -> Option<Warning> {
+        match self {
+            Self::Protected => None,
+            Self::Anonymous => Some(Warning::PublicWithoutCredentials),
+            Self::Denied => Some(Warning::AnonymousNotAllowed),
+        }
     }
 }
 
 impl Settings {
-    /// Returns a warning if this request shows that the deployment is publicly reachable with authentication
-    /// off. This is checked per request because a Worker has no other way to learn its own address.
+    /// Checks that a call or WebSocket comes from an allowed machine and origin. Call this before charging
+    /// any limit, or the caller's IP address would be charged for requests made by a third-party page.
+    ///
+    /// # Errors
+    /// UNAVAILABLE if the machine is [denied](MachineAccess::Denied). PERMISSION_DENIED for a page whose
+    /// origin is not allowed, and for a request that a browser sent without CORS, such as for an `<img>`.
+    pub fn check_access(&self, request: &AccessRequest) -> Result<(), Status> {
+        if self.machine_access(request) == MachineAccess::Denied {
+            return Err(Status::unavailable(Warning::AnonymousNotAllowed.to_string()));
+        }
+        match request.initiator() {
+            Initiator::Program => Ok(()),
+            Initiator::Page(origin) if self.exposure.allows_page(origin, request) => Ok(()),
+            Initiator::Page(_) => Err(Status::permission_denied(
+                "the origin of this page is not in CONCLAVE_ALLOWED_ORIGINS",
+            )),
+            Initiator::Embedded => Err(Status::permission_denied(
+                "a page must call this address with `fetch` and CORS",
+            )),
+        }
+    }
+
+    /// Decides whether the machine that sent `request` may use the deployment. This is only the first step of
+    /// [`check_access`](Self::check_access), so do not admit a request on its result alone.
     #[must_use]
-    pub fn warning_at(&self, arrival: &Arrival<'_>) -> Option<Warning> {
-        let warning = if self.exposure.is_open {
-            Warning::PublicWithoutCredentials
-        } else if arrival.has_app_login {
-            return None;
+    pub fn machine_access(&self, request: &AccessRequest) -> MachineAccess {
+        if self.credentials.is_some() || request.is_local() {
+            MachineAccess::Protected
+        } else if self.exposure.allows_anonymous {
+            MachineAccess::Anonymous
+        } else if request.has_app_login() {
+            MachineAccess::Protected
         } else {
-            Warning::NotOpen
-        };
-        (self.credentials.is_none() && !arrival.is_local()).then_some(warning)
+            MachineAccess::Denied
+        }
     }
 
     /// Checks whether to serve a caller that the app's `authenticate` hook does not recognise, when
@@ -123,55 +100,37 @@ impl Settings {
     /// as in production.
     ///
     /// # Errors
-    /// UNAUTHENTICATED unless the operator has declared the deployment open to unauthenticated callers.
-    pub fn check_stranger(&self) -> Result<(), Status> {
-        if self.exposure.is_open {
+    /// UNAUTHENTICATED unless the operator allows anonymous callers.
+    pub fn check_anonymous_caller(&self) -> Result<(), Status> {
+        if self.exposure.allows_anonymous {
             return Ok(());
         }
         Err(Status::unauthenticated("the caller is not logged in to the app"))
     }
+}
 
-    /// Checks that a call or WebSocket comes from an allowed machine and origin. Call this before charging
-    /// any limit, or the caller's IP address would be charged for requests made by a third-party page.
-    ///
-    /// # Errors
-    /// UNAVAILABLE for a request from another machine if authentication is off and the operator has not
-    /// declared the deployment open to everyone. PERMISSION_DENIED for a page whose origin is not allowed,
-    /// and for an [embedded](is_embedded) request.
-    pub fn check_arrival(&self, arrival: &Arrival<'_>) -> Result<(), Status> {
-        if let Some(warning @ Warning::NotOpen) = self.warning_at(arrival) {
-            return Err(Status::unavailable(warning.to_string()));
+impl Exposure {
+    /// Returns whether the web page at `origin` may send `request`.
+    fn allows_page(&self, origin: &PageOrigin, request: &AccessRequest) -> bool {
+        if request.is_own_origin(origin) {
+            return true;
         }
-        if arrival.is_embedded {
-            return Err(Status::permission_denied(
-                "a page must call this address with `fetch` and CORS",
-            ));
-        }
-        let Some(origin) = arrival.origin.filter(|origin| !arrival.is_own(origin)) else {
-            return Ok(());
-        };
-        let is_allowed = match &self.exposure.origins {
-            // Ignore `*` if the app has its own login, because any page could then act with its visitor's
-            // cookie.
-            Some(allowed) => allowed
+        // If the app has its own login, neither `*` nor the default applies, because any page could then act
+        // with its visitor's cookie.
+        match &self.origins {
+            Some(patterns) => patterns
                 .iter()
-                .filter(|allowed| !(arrival.has_app_login && **allowed == Allowed::Any))
-                .any(|allowed| allowed.matches(origin)),
-            None if arrival.has_app_login => false,
-            None => !arrival.may_be_from_local_browser() || leads_to_this_machine(origin),
-        };
-        if !is_allowed {
-            return Err(Status::permission_denied(
-                "the origin of this page is not in CONCLAVE_ALLOWED_ORIGINS",
-            ));
+                .filter(|pattern| !(request.has_app_login() && **pattern == OriginPattern::Any))
+                .any(|pattern| pattern.matches(origin)),
+            None if request.has_app_login() => false,
+            None => !request.may_be_from_local_browser() || origin.is_loopback(),
         }
-        Ok(())
     }
 }
 
-impl Allowed {
+impl OriginPattern {
     /// Parses a comma-separated list of origins. The entry `self` is skipped, because the deployment's own
-    /// origin, as recognised by `Arrival::is_own`, is allowed without being listed.
+    /// origin is allowed without being listed.
     pub(super) fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         let parse = |entry: &str| {
             Self::parse(&entry.to_ascii_lowercase()).ok_or_else(|| {
@@ -191,29 +150,23 @@ impl Allowed {
             "localhost" => Some(Self::Localhost),
             _ => match entry.split_once("://*.") {
                 Some((scheme, parent)) => format!("{scheme}://{parent}").parse().ok().map(Self::Subdomains),
-                None => entry.parse().ok().map(Self::Origin),
+                None => entry.parse().ok().map(Self::Exact),
             },
         }
     }
 
-    fn matches(&self, origin: &str) -> bool {
-        match (self, origin.parse::<Origin>()) {
+    fn matches(&self, origin: &PageOrigin) -> bool {
+        match (self, origin) {
             (Self::Any, _) => true,
-            // Sandboxed pages and local files send the origin `null`.
-            (_, Err(_)) => false,
-            (Self::Localhost, Ok(page)) => page.is_loopback(),
-            (Self::Origin(allowed), Ok(page)) => page == *allowed,
-            (Self::Subdomains(parent), Ok(page)) => {
+            (_, PageOrigin::Url(_) | PageOrigin::Opaque) => false,
+            (Self::Localhost, PageOrigin::Valid(page)) => page.is_loopback(),
+            (Self::Exact(allowed), PageOrigin::Valid(page)) => page == allowed,
+            (Self::Subdomains(parent), PageOrigin::Valid(page)) => {
                 page.scheme() == parent.scheme()
                     && page.authority().ends_with(&format!(".{}", parent.authority()))
             }
         }
     }
-}
-
-/// Returns whether `url` is valid and leads to this machine.
-fn leads_to_this_machine(url: &str) -> bool {
-    Origin::of(url).is_ok_and(|origin| origin.is_loopback())
 }
 
 #[cfg(test)]
@@ -223,7 +176,7 @@ mod tests {
     use super::*;
     use crate::configuration::Value;
 
-    const OPEN: (&str, &str) = ("CONCLAVE_ALLOW_ANONYMOUS", "true");
+    const ANONYMOUS: (&str, &str) = ("CONCLAVE_ALLOW_ANONYMOUS", "true");
     const PUBLIC: &str = "https://talk.example/a";
     const LOCAL: &str = "http://127.0.0.1:8787/a";
 
@@ -233,16 +186,13 @@ mod tests {
         Settings::from_variables(variables, 0).unwrap()
     }
 
+    fn origin_header(origin: Option<&str>) -> impl Fn(&str) -> Option<String> {
+        move |name| origin.filter(|_| name == "origin").map(str::to_owned)
+    }
+
     fn code(variables: &[(&str, &str)], url: &str, origin: Option<&str>, address: &str) -> Code {
-        let arrival = Arrival {
-            url,
-            origin,
-            address: address.parse().ok(),
-            is_forwarded: false,
-            is_embedded: false,
-            has_app_login: false,
-        };
-        let checked = settings(variables).check_arrival(&arrival);
+        let request = AccessRequest::new(url, address.parse().ok(), origin_header(origin), false);
+        let checked = settings(variables).check_access(&request);
         checked.err().map_or(Code::Ok, |status| status.code)
     }
 
@@ -264,25 +214,18 @@ mod tests {
             ),
         ] {
             let variables = list.map(|list| ("CONCLAVE_ALLOWED_ORIGINS", list));
-            let arrival = Arrival {
-                url,
-                origin,
-                address: None,
-                is_forwarded: false,
-                is_embedded: false,
-                has_app_login: true,
-            };
-            let refusal = settings(variables.as_slice()).check_arrival(&arrival).err();
+            let request = AccessRequest::new(url, None, origin_header(origin), true);
+            let rejection = settings(variables.as_slice()).check_access(&request).err();
             let expected = (!is_served).then_some(Code::PermissionDenied);
-            assert_eq!(refusal.map(|status| status.code), expected, "{origin:?}");
+            assert_eq!(rejection.map(|status| status.code), expected, "{origin:?}");
         }
     }
 
     #[test]
     fn a_caller_whom_the_app_does_not_know_needs_an_open_deployment() {
-        assert_eq!(settings(&[OPEN]).check_stranger(), Ok(()));
+        assert_eq!(settings(&[ANONYMOUS]).check_anonymous_caller(), Ok(()));
         assert_eq!(
-            settings(&[]).check_stranger().unwrap_err().code,
+            settings(&[]).check_anonymous_caller().unwrap_err().code,
             Code::Unauthenticated
         );
     }
@@ -296,7 +239,7 @@ mod tests {
         ];
         for (url, address) in [(PUBLIC, "127.0.0.1"), (LOCAL, "192.0.2.1")] {
             assert_eq!(code(&[], url, None, address), Code::Unavailable);
-            assert_eq!(code(&[OPEN], url, None, address), Code::Ok);
+            assert_eq!(code(&[ANONYMOUS], url, None, address), Code::Ok);
             assert_eq!(code(&credentials, url, None, address), Code::Ok);
         }
     }
@@ -310,8 +253,11 @@ mod tests {
             "http://a.localhost",
             "null",
         ] {
-            assert_eq!(code(&[OPEN], PUBLIC, Some(origin), ""), Code::Ok);
-            assert_eq!(code(&[OPEN], LOCAL, Some(origin), ""), Code::PermissionDenied);
+            assert_eq!(code(&[ANONYMOUS], PUBLIC, Some(origin), ""), Code::Ok);
+            assert_eq!(
+                code(&[ANONYMOUS], LOCAL, Some(origin), ""),
+                Code::PermissionDenied
+            );
         }
         assert_eq!(code(&[], LOCAL, Some("http://localhost:5173"), ""), Code::Ok);
     }
@@ -319,15 +265,15 @@ mod tests {
     #[test]
     fn a_certificate_for_a_local_name_does_not_open_the_deployment_to_other_pages() {
         for url in ["https://localhost/a", "https://a.localhost/a"] {
-            let refusal = code(&[OPEN], url, Some("https://evil.example"), "127.0.0.1");
-            assert_eq!(refusal, Code::PermissionDenied, "{url}");
+            let rejection = code(&[ANONYMOUS], url, Some("https://evil.example"), "127.0.0.1");
+            assert_eq!(rejection, Code::PermissionDenied, "{url}");
         }
     }
 
     #[test]
     fn a_list_allows_its_entries_and_the_own_origin() {
         let variables = [
-            OPEN,
+            ANONYMOUS,
             (
                 "CONCLAVE_ALLOWED_ORIGINS",
                 "https://App.example:443, https://*.team.example, capacitor://localhost",
@@ -364,11 +310,11 @@ mod tests {
     #[test]
     fn a_page_gains_nothing_by_pointing_its_own_name_at_the_deployment() {
         const REBOUND: &str = "http://rebound.example:8787/a";
-        let listed = [OPEN, ("CONCLAVE_ALLOWED_ORIGINS", "self")];
+        let listed = [ANONYMOUS, ("CONCLAVE_ALLOWED_ORIGINS", "self")];
         for (variables, origin, address) in [
             (&listed[..], "http://rebound.example:8787", "192.168.0.7"),
-            (&[OPEN], "http://rebound.example:8787", "127.0.0.1"),
-            (&[OPEN], "https://other.example", "127.0.0.1"),
+            (&[ANONYMOUS], "http://rebound.example:8787", "127.0.0.1"),
+            (&[ANONYMOUS], "https://other.example", "127.0.0.1"),
         ] {
             assert_eq!(
                 code(variables, REBOUND, Some(origin), address),
@@ -389,23 +335,6 @@ mod tests {
     }
 
     #[test]
-    fn each_forwarding_header_shows_a_proxy_unless_it_only_names_a_local_server() {
-        for (name, value, expected) in [
-            ("forwarded", "for=192.0.2.1", true),
-            ("via", "1.1 proxy", true),
-            ("x-forwarded-for", "127.0.0.1", true),
-            ("x-real-ip", "192.0.2.1", true),
-            ("x-forwarded-host", "talk.example", true),
-            ("x-forwarded-proto", "https", true),
-            ("x-forwarded-host", "localhost:5173", false),
-            ("x-forwarded-proto", "http", false),
-        ] {
-            let header = |asked: &str| (asked == name).then(|| value.to_owned());
-            assert_eq!(is_forwarded(header), expected, "{name}: {value}");
-        }
-    }
-
-    #[test]
     fn a_request_that_any_page_can_cause_without_naming_itself_is_refused() {
         for (destination, mode, is_served) in [
             (Some("image"), Some("no-cors"), false),
@@ -418,22 +347,15 @@ mod tests {
             (None, None, true),
         ] {
             let header = |name: &str| {
-                if name == "sec-fetch-dest" {
-                    destination
-                } else {
-                    mode
+                match name {
+                    "sec-fetch-dest" => destination,
+                    "sec-fetch-mode" => mode,
+                    _ => None,
                 }
                 .map(str::to_owned)
             };
-            let arrival = Arrival {
-                url: PUBLIC,
-                origin: None,
-                address: None,
-                is_forwarded: false,
-                is_embedded: is_embedded(header),
-                has_app_login: false,
-            };
-            let checked = settings(&[OPEN]).check_arrival(&arrival);
+            let request = AccessRequest::new(PUBLIC, None, header, false);
+            let checked = settings(&[ANONYMOUS]).check_access(&request);
             assert_eq!(checked.is_ok(), is_served, "{destination:?} {mode:?}");
         }
     }
@@ -448,7 +370,7 @@ mod tests {
             "https://a*.example",
             "null",
         ] {
-            assert!(Allowed::parse_list(text).is_err(), "{text}");
+            assert!(OriginPattern::parse_list(text).is_err(), "{text}");
         }
     }
 }

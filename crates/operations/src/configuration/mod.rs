@@ -7,12 +7,14 @@
 //! - [`variables`]: the list of variables, and the setting that each controls;
 //! - [`Warning`]: settings that work but are unsafe;
 //! - [`Exposure`]: which web pages and machines may call the deployment;
+//! - [`AccessRequest`]: the parts of a request that the access checks use;
 //! - [`Tokens`]: who may read the metrics and run commands;
 //! - [`Settings::summary`]: the overview shown to the operator;
 //! - `parse`: parsers for values.
 //!
 //! `docs/configuration.md` describes the variables for operators. A test checks it against the code.
 
+mod access_request;
 mod exposure;
 mod parse;
 mod placement;
@@ -34,7 +36,8 @@ use conclave_registry::RegistryConfiguration;
 use conclave_topiclog::Configuration;
 use prost::Message as _;
 
-pub use exposure::{Arrival, Exposure, is_embedded, is_forwarded};
+pub use access_request::AccessRequest;
+pub use exposure::{Exposure, MachineAccess};
 pub use placement::Placement;
 pub use tokens::{OPERATOR, Privilege, Tokens};
 use variables::SettingsBuilder;

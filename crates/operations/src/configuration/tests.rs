@@ -392,14 +392,8 @@ fn a_chain_over_plain_http_gets_a_warning_that_hides_its_url() {
 #[test]
 fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
     let warning_at = |settings: &Settings, url: &str| {
-        settings.warning_at(&Arrival {
-            has_app_login: false,
-            url,
-            origin: None,
-            address: None,
-            is_forwarded: false,
-            is_embedded: false,
-        })
+        let request = AccessRequest::new(url, None, |_| None, false);
+        settings.machine_access(&request).warning()
     };
     let open = read(&[("CONCLAVE_ALLOW_ANONYMOUS", "true")]).expect("usable");
     let closed = read(&[

@@ -13,8 +13,8 @@ pub enum Warning {
     /// Authentication is off, and remote machines can reach the deployment.
     PublicWithoutCredentials,
     /// Authentication is off and remote machines can reach the deployment, but their requests are rejected
-    /// because the operator has not allowed anonymous callers.
-    NotOpen,
+    /// because the operator does not allow anonymous callers.
+    AnonymousNotAllowed,
     /// Push notifications may be sent to servers on the backend's own machine.
     LocalPush,
     /// A blockchain's RPC node is called without TLS.
@@ -31,7 +31,7 @@ impl fmt::Display for Warning {
                 out,
                 "{ENABLED}: credentials are off on a public address, so anybody can publish and read"
             ),
-            Warning::NotOpen => write!(
+            Warning::AnonymousNotAllowed => write!(
                 out,
                 "{PREFIX}ALLOW_ANONYMOUS: credentials are off on a public address, so nothing is served. \
                  Set {ENABLED}, or set {PREFIX}ALLOW_ANONYMOUS to true to let anybody call"

@@ -12,7 +12,7 @@ use conclave_topiclog::{
 };
 
 use super::{IDENTIFIER, MAX_PONG_WAIT_MS, OPERATOR_TOKEN, SettingsBuilder};
-use crate::configuration::{Placement, Privilege, exposure::Allowed, parse};
+use crate::configuration::{Placement, Privilege, exposure::OriginPattern, parse};
 
 /// The maximum value of the published limit on members per group.
 const GROUP_MEMBERS_MAX: u32 = 65_535;
@@ -72,12 +72,12 @@ pub(super) const NAMED: &[(&str, Set)] = &[
         )
     }),
     ("ALLOW_ANONYMOUS", |builder, value| {
-        set(&mut builder.exposure.is_open, parse::boolean(value))
+        set(&mut builder.exposure.allows_anonymous, parse::boolean(value))
     }),
     ("ALLOWED_ORIGINS", |builder, value| {
         set(
             &mut builder.exposure.origins,
-            Allowed::parse_list(value).map(Some),
+            OriginPattern::parse_list(value).map(Some),
         )
     }),
     ("RATE_OVERRIDES", |builder, value| {
