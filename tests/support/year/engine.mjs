@@ -4,7 +4,7 @@
 
 import { LiveState } from "../../../web-client/ts/owner/live_state.ts";
 import { INBOX_PAGE_MAX } from "../../../web-client/ts/owner/messages.ts";
-import { ANY, listValues, readValue, writeValue } from "../../../web-client/ts/owner/value_rows.ts";
+import { ValueRows } from "../../../web-client/ts/owner/value_rows.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
 import { Topic } from "./conversation.mjs";
@@ -243,7 +243,7 @@ export class Engine {
   /** Deletes values as another process would. */
   async deleteValues(prefix) {
     for (const key of this.database.keys())
-      if (key.startsWith(prefix)) await OPERATIONS.writeValue(this, key, "", ANY, "[]");
+      if (key.startsWith(prefix)) await OPERATIONS.writeValue(this, key, null, { condition: { kind: "always" } });
   }
 
   /** A call without the agent's proof also works for a retired device. */
@@ -293,19 +293,16 @@ export const OPERATIONS = {
   startViewEvents: (engine) => void (engine.hasViews = true),
   arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
   awaited: (engine, address) => engine.storedAt(address)?.awaited,
-  readValue: ({ database }, key) => readValue(database, key),
-  listValues: ({ database }, ...page) => listValues(database, ...page),
-  async writeValue(engine, key, json, expected, others, isExempt) {
-    const bytesMax = isExempt ? Infinity : engine.world.limits.valuesBytes;
-    const values = await writeValue(engine.database, [key, json], expected, JSON.parse(others), bytesMax).catch(
-      (error) => {
-        if (error.code === "quota-exceeded") engine.world.noteLimit("valuesBytes");
-        throw error;
-      },
-    );
-    if (values[0] === values[1]) return values;
-    engine.emit({ kind: "value", key });
-    return values;
+  readValue: ({ database }, key) => new ValueRows(database).read(key),
+  listValues: ({ database }, ...page) => new ValueRows(database).list(...page),
+  async writeValue(engine, key, json, options) {
+    const rows = new ValueRows(engine.database, { bytesMax: engine.world.limits.valuesBytes });
+    const result = await rows.write({ key, json }, options).catch((error) => {
+      if (error.code === "quota-exceeded") engine.world.noteLimit("valuesBytes");
+      throw error;
+    });
+    if (result.before !== result.after) engine.emit({ kind: "value", key });
+    return result;
   },
   history(engine, address, query) {
     const side = engine.storedAt(address);

@@ -5,7 +5,7 @@
  */
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { checkWellFormed } from "../rules/util/unicode.js";
-import { ANY, PAGE_ROWS_MAX, type RawValue } from "../owner/value_rows.js";
+import { PAGE_ROWS_MAX, type ValueEntry, type ValueJson, type WriteCondition } from "../owner/value_rows.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 const VALUE_LENGTH_MAX = 131_072;
@@ -70,7 +70,7 @@ export interface Values {
   ): Promise<T | undefined>;
 }
 
-const parse = <T>(json: string): T => (json ? JSON.parse(json) : undefined) as T;
+const parse = <T>(json: ValueJson): T => (json ? JSON.parse(json) : undefined) as T;
 
 function keyOf(key: unknown): string {
   // U+0000 is not allowed, because a zero byte terminates each part of a key in SQLite.
@@ -86,16 +86,21 @@ function jsonOf(value: unknown): string {
   throw invalidOptions(`a value must serialise to at most ${VALUE_LENGTH_MAX} characters of JSON`);
 }
 
-const rawOf = (value: unknown): string => (value === undefined ? "" : jsonOf(value));
+const jsonOrNull = (value: unknown): ValueJson => (value === undefined ? null : jsonOf(value));
+
+const ALWAYS: WriteCondition = { kind: "always" };
+const ifEquals = (json: ValueJson): WriteCondition => ({ kind: "equals", json });
 
 type Entries = ReadonlyMap<string, string>;
 
 const NO_ENTRIES: Entries = /* @__PURE__ */ new Map();
 
 /** Returns the writes that turn the index entries `before` into `after`. */
-function writesBetween(before: Entries, after: Entries): RawValue[] {
+function writesBetween(before: Entries, after: Entries): ValueEntry[] {
   const keys = [...new Set([...before.keys(), ...after.keys()])];
-  return keys.filter((key) => before.get(key) !== after.get(key)).map((key) => [keyOf(key), rawOf(after.get(key))]);
+  return keys
+    .filter((key) => before.get(key) !== after.get(key))
+    .map((key) => ({ key: keyOf(key), json: jsonOrNull(after.get(key)) }));
 }
 
 /**
@@ -105,13 +110,11 @@ function writesBetween(before: Entries, after: Entries): RawValue[] {
  */
 export function valuesOf(client: EndpointClient, isExempt = false): Values {
   const read = async (key: string) => client.call("readValue", [keyOf(key)]);
-  // A compare-and-swap, which writes only if the stored JSON equals `expected`. The empty string means no value, and
-  // `ANY` matches everything.
-  const write = async (key: string, json: string, expected: string, others: RawValue[] = []) =>
-    client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others), isExempt]);
+  const write = async (key: string, json: ValueJson, condition: WriteCondition, indexEntries: ValueEntry[] = []) =>
+    client.call("writeValue", [keyOf(key), json, { condition, indexEntries, isExempt }]);
   async function update<T>(
     key: string,
-    current: string,
+    current: ValueJson,
     change: (current?: T) => T | undefined,
     entriesOf: (value: T) => Entries = () => NO_ENTRIES,
   ) {
@@ -121,9 +124,9 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
       // Compute the old entries first, because `change` may modify its argument.
       const entries = entriesIn(stored);
       const value = change(stored);
-      const wanted = rawOf(value);
+      const wanted = jsonOrNull(value);
       if (wanted === current) return value;
-      const [before] = await write(key, wanted, current, writesBetween(entries, entriesIn(value)));
+      const { before } = await write(key, wanted, ifEquals(current), writesBetween(entries, entriesIn(value)));
       if (before === current) return value;
       current = before;
     }
@@ -132,20 +135,20 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
   const values: Values = {
     get: async (key) => parse(await read(key)),
     put: async (key, value) => {
-      await write(key, jsonOf(value), ANY);
+      await write(key, jsonOf(value), ALWAYS);
     },
     delete: async (key) => {
-      await write(key, "", ANY);
+      await write(key, null, ALWAYS);
     },
-    putIfAbsent: async (key, value) => parse((await write(key, jsonOf(value), ""))[1]),
+    putIfAbsent: async (key, value) => parse((await write(key, jsonOf(value), ifEquals(null))).after),
     update: async (key, change) => update(key, await read(key), change),
-    updateFrom: (key, known, change) => update(key, rawOf(known), change),
+    updateFrom: (key, known, change) => update(key, jsonOrNull(known), change),
     updateIndexed: async (key, change, entriesOf) => update(key, await read(key), change, entriesOf),
 
     async *scan<T>(prefix: string) {
-      for (let after = ""; ; ) {
-        const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after]);
-        for (const [key, json] of page) yield [(after = key), parse<T>(json)];
+      for (let after: string | null = null; ; ) {
+        const page: ValueEntry<string>[] = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after]);
+        for (const { key, json } of page) yield [(after = key), parse<T>(json)];
         if (page.length < PAGE_ROWS_MAX) return;
       }
     },

@@ -9,7 +9,7 @@ import type { Database } from "../hosts/host.js";
 import { sleep } from "../time/timer.js";
 import { nextTask } from "../time/yield.js";
 import { readArrivals } from "./arrivals.js";
-import { listValues, readValue } from "./value_rows.js";
+import { ValueRows } from "./value_rows.js";
 
 /**
  * How long store verification yields to early reads: until the page has made no read for `quiet` ms, but no later than
@@ -25,7 +25,7 @@ export type EarlyCall =
   | readonly ["history", [address: string, queryJson: string]]
   | readonly ["arrivals", [address: string, hashes: string[]]]
   | readonly ["readValue", [key: string]]
-  | readonly ["listValues", [prefix: string, after: string]];
+  | readonly ["listValues", [prefix: string, after: string | null]];
 
 /** A notification that the store can already be read, although its verification has not finished. */
 export interface EarlyOffer {
@@ -86,9 +86,9 @@ export class EarlyReads {
       case "arrivals":
         return readArrivals(this.#database, ...args);
       case "readValue":
-        return readValue(this.#database, ...args);
+        return new ValueRows(this.#database).read(...args);
       case "listValues":
-        return listValues(this.#database, ...args);
+        return new ValueRows(this.#database).list(...args);
     }
   }
 }

@@ -11,7 +11,7 @@ test("a call that finds the store closed names the failure that has ended the en
   const transact = () => Promise.reject(new ConclaveError("closed", "the store is closed"));
   for (const failure of [undefined, { code: "key-used-elsewhere", message: "a copy has signed", retryable: false }]) {
     const events = new EventHub({}, "a store");
-    const endpoint = new LocalEndpoint({ events, handle: { database: () => ({ transact }) } });
+    const endpoint = new LocalEndpoint({ events, handle: { database: () => ({ transact }) }, host: {} });
     events.closed(failure);
     await assert.rejects(endpoint.call("readValue", ["a key"]), failure ?? { code: "closed" });
   }

@@ -25,7 +25,7 @@ import { OBJECT_BACKLOG_BYTES } from "./backlog.js";
 import type { OpeningListener } from "./early_reads.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
-import { listValues, type RawValue, readValue, writeValue } from "./value_rows.js";
+import { ValueRows, type WriteOptions } from "./value_rows.js";
 import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values_version.js";
 import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
@@ -78,6 +78,7 @@ function operation<Args extends unknown[], Result>(
 
 const flag = (value: unknown): boolean => value === true;
 const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
+const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
 const activity = (value: unknown): Activity =>
   value === "look" || value === "write" || value === "start" ? value : "leave";
 /**
@@ -85,6 +86,11 @@ const activity = (value: unknown): Activity =>
  * any other string.
  */
 const choice = String as (value: unknown) => Parameters<Handle["choose"]>[0];
+/** Coerces an argument to an object. Its fields are not checked, because they never reach the wasm module. */
+const writeOptions = Object as (value: unknown) => WriteOptions;
+
+const valueRowsOf = ({ handle, host }: Pick<Context, "handle" | "host">): ValueRows =>
+  new ValueRows(handle.database(), host.valuesQuota);
 
 /**
  * Every call that a tab can make to the engine. A new `Endpoint` method needs an entry here, and usually a method on
@@ -122,25 +128,13 @@ export const OPERATIONS = {
   next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
   unsubscribe: operation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
   acknowledge: operation([strings], acknowledge),
-  readValue: operation([String], ({ handle }, key) => readValue(handle.database(), key)),
-  listValues: operation([String, String], ({ handle }, ...page) => listValues(handle.database(), ...page)),
-  writeValue: operation(
-    [String, String, String, String, flag],
-    async ({ handle, events, host }, key, json, expected, othersJson, isExempt) => {
-      const others = JSON.parse(othersJson) as RawValue[];
-      const bytesMax = isExempt ? Infinity : host.valuesQuota?.bytesMax;
-      const values = await writeValue(
-        handle.database(),
-        [key, json],
-        expected,
-        others,
-        bytesMax,
-        host.valuesQuota?.storeBytes,
-      );
-      if (values[0] !== values[1]) events.changed({ kind: "value", key });
-      return values;
-    },
-  ),
+  readValue: operation([String], (context, key) => valueRowsOf(context).read(key)),
+  listValues: operation([String, stringOrNull], (context, prefix, after) => valueRowsOf(context).list(prefix, after)),
+  writeValue: operation([String, stringOrNull, writeOptions], async (context, key, json, options) => {
+    const result = await valueRowsOf(context).write({ key, json }, options);
+    if (result.before !== result.after) context.events.changed({ kind: "value", key });
+    return result;
+  }),
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
   startViewEvents: operation([], ({ events }) => void (events.hasViews = true)),
   arrivals: operation([String, strings], ({ handle }, ...posts) => readArrivals(handle.database(), ...posts)),
@@ -259,12 +253,10 @@ export async function openLocalEndpoint(
     retired,
     ended,
   });
-  await migrateValues(handle.database(), values, host.valuesQuota === undefined, signal).catch(
-    async (thrown: unknown) => {
-      await endpoint.close();
-      throw thrown;
-    },
-  );
+  await migrateValues(valueRowsOf({ handle, host }), values, signal).catch(async (thrown: unknown) => {
+    await endpoint.close();
+    throw thrown;
+  });
   return endpoint;
 }
 

@@ -7,10 +7,10 @@ import { ConclaveError } from "../rules/errors.js";
 import type { Change, Database, Key, Lookup, TableRow } from "../hosts/host.js";
 import { rowAt, rowsAfter } from "../hosts/lookups.js";
 
-/** The default quota for all keys and values combined. A host can set its own quota instead. */
-const VALUES_BYTES_MAX = 256 << 20;
+/** The quota that applies unless the host sets its own. */
+const DEFAULT_QUOTA: Quota = { bytesMax: 256 << 20 };
 
-/** The maximum number of values in one page of `listValues`. */
+/** The maximum number of values in one page of `ValueRows.list`. */
 export const PAGE_ROWS_MAX = 64;
 
 /** The store table that holds the values. See `src/store/mod.rs`. */
@@ -21,122 +21,157 @@ export const TABLE = "local";
  */
 const SCOPE = "note";
 /** The key of the row that holds the total size of all values in bytes, as a decimal string. */
-const USED_KEY = ["note-bytes"];
+const COUNTER_KEY = ["note-bytes"];
 
-/**
- * A wildcard for the `expected` argument of `writeValue`, which makes the write unconditional. It is not valid JSON, so
- * it cannot collide with a real value.
- */
-export const ANY = "*";
+/** The limit up to which the values may grow. */
+export interface Quota {
+  /** The maximum size of all keys and values combined, or of the whole store if `storeBytes` is given. */
+  readonly bytesMax: number;
+  /** Returns the size of the whole store. A store that can measure itself avoids writing a counter in each commit. */
+  readonly storeBytes?: () => number;
+}
 
-/** A key and its value as JSON text. The empty string represents an absent value. */
-export type RawValue = readonly [key: string, json: string];
+/** A value as JSON text, or `null` if there is no value. Unlike `undefined`, `null` survives every transport. */
+export type ValueJson = string | null;
 
-const at = (key: string): Lookup => rowAt(TABLE, [SCOPE, key]);
-const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+/** A key and its value. Writing an entry that has no value deletes the key. */
+export interface ValueEntry<Json extends ValueJson = ValueJson> {
+  readonly key: string;
+  readonly json: Json;
+}
+
+/** When a write takes effect: always, or only if the stored value equals `json` (compare-and-swap). */
+export type WriteCondition = { readonly kind: "always" } | { readonly kind: "equals"; readonly json: ValueJson };
+
+/** The options of `ValueRows.write`. */
+export interface WriteOptions {
+  readonly condition: WriteCondition;
+  /** Further entries to write in the same commit, if the write changes the value. */
+  readonly indexEntries?: readonly ValueEntry[];
+  /** Whether to write even if the quota would be exceeded. */
+  readonly isExempt?: boolean;
+}
+
+/** The stored value before and after a write. They are equal if nothing was written. */
+export interface WriteResult {
+  readonly before: ValueJson;
+  readonly after: ValueJson;
+}
+
+/** The rows that each lookup of a transaction has found. */
+type FoundRows = readonly (readonly TableRow[])[];
+
+/** Decodes a row's value as UTF-8. A missing row yields the empty string. */
 export const rowText = (row: TableRow | undefined): string =>
   new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
-const sizeOf = (key: string, json: string): number => (json ? bytesOf(key + json).length : 0);
-const changeOf = ([key, json]: RawValue): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
 
-/** Returns the lookups that a batch of writes needs: first the byte counter, then the row that each write replaces. */
-const lookupsFor = (writes: readonly RawValue[]): Lookup[] => [
-  rowAt(TABLE, USED_KEY),
-  ...writes.map(([key]) => at(key)),
-];
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+const jsonOf = (row: TableRow | undefined): ValueJson => rowText(row) || null;
+const sizeOf = (key: string, json: ValueJson): number => (json ? bytesOf(key + json).length : 0);
+const lookupFor = (key: string): Lookup => rowAt(TABLE, [SCOPE, key]);
+const changeFor = ({ key, json }: ValueEntry): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
+const counterChange = (totalBytes: number): Change => [TABLE, COUNTER_KEY, bytesOf(String(totalBytes))];
 
-/**
- * Returns the net change in stored bytes that `writes` would cause. `found` holds the existing row for each write, in
- * the same order.
- */
-const growthOf = (writes: readonly RawValue[], found: readonly (readonly TableRow[])[]): number =>
-  writes.reduce((sum, [key, json], at) => sum + sizeOf(key, json) - sizeOf(key, rowText(found[at]?.[0])), 0);
-
-export async function readValue(database: Database, key: string): Promise<string> {
-  let json = "";
-  await database.transact(false, [TABLE], [at(key)], ([rows]) => void (json = rowText(rows?.[0])));
-  return json;
-}
+/** Returns the net change in stored bytes if each of `entries` replaces the row at the same index of `found`. */
+const growthOf = (entries: readonly ValueEntry[], found: FoundRows): number =>
+  entries.reduce((sum, { key, json }, index) => sum + sizeOf(key, json) - sizeOf(key, jsonOf(found[index]?.[0])), 0);
 
 /**
  * Returns the exclusive upper bound for a scan of the keys that start with `prefix`. Hosts agree only on the sort order
  * of ASCII, so if the prefix ends in any other character this returns `undefined`, and the scan also reads the rows
  * that follow.
  */
-function endOf(prefix: string): Key | undefined {
+function upperBoundOf(prefix: string): Key | undefined {
   const last = prefix.charCodeAt(prefix.length - 1);
   return last < 0x7f ? [SCOPE, prefix.slice(0, -1) + String.fromCharCode(last + 1)] : undefined;
 }
 
-/**
- * Reads one page of the values whose keys start with `prefix`. `after` is the last key of the previous page, or empty
- * for the first page. A page with fewer than `PAGE_ROWS_MAX` values is the last one.
- */
-export async function listValues(database: Database, prefix: string, after: string): Promise<RawValue[]> {
-  const following = rowsAfter(TABLE, [SCOPE, after || prefix], PAGE_ROWS_MAX, endOf(prefix));
-  let rows: TableRow[] = [];
-  await database.transact(false, [TABLE], after ? [following] : [at(prefix), following], (found) => {
-    rows = found.flat().filter(([[scope, key]]) => scope === SCOPE && String(key).startsWith(prefix));
-    return [];
-  });
-  return rows.map((row) => [String(row[0][1]), rowText(row)]);
-}
+/** The values in one store's database, and the quota that limits them. */
+export class ValueRows {
+  readonly #database: Database;
+  readonly #quota: Quota;
 
-/**
- * Performs a compare-and-swap: if the stored value equals `expected`, writes the new value and `others` in one commit.
- * Returns the value before and after the call.
- *
- * @param storeBytes Returns the size of the whole store. If given, `bytesMax` limits that size instead, which avoids
- *   writing the counter row in each commit.
- * @throws {@link ConclaveError}
- */
-export async function writeValue(
-  database: Database,
-  [key, json]: RawValue,
-  expected: string,
-  others: readonly RawValue[] = [],
-  bytesMax = VALUES_BYTES_MAX,
-  storeBytes?: () => number,
-): Promise<[before: string, after: string]> {
-  const writes = [[key, json] as const, ...others];
-  let before = "";
-  let after = "";
-  await database.transact(true, [TABLE], lookupsFor(writes), ([used, ...found]): Change[] => {
-    before = after = rowText(found[0]?.[0]);
-    if (before === json || (expected !== ANY && expected !== before)) return [];
-    const growth = growthOf(writes, found);
-    const total = (storeBytes?.() ?? Number(rowText(used?.[0]))) + growth;
-    if (growth > 0 && total > bytesMax) {
-      const limited = storeBytes ? "the store" : "the values";
-      throw new ConclaveError(
-        "quota-exceeded",
-        `${limited} cannot exceed ${bytesMax} bytes in total: delete some values`,
-      );
-    }
-    after = json;
-    const changes = writes.map(changeOf);
-    return storeBytes ? changes : [...changes, [TABLE, USED_KEY, bytesOf(String(total))]];
-  });
-  return [before, after];
-}
+  constructor(database: Database, quota = DEFAULT_QUOTA) {
+    this.#database = database;
+    this.#quota = quota;
+  }
 
-/**
- * Writes a batch of values and one extra row of the same table in a single commit, ignoring the quota. If a key appears
- * twice, the last write wins.
- *
- * @param isCounted Whether the store keeps a byte counter for its values. A store that is measured with `storeBytes`
- *   does not.
- */
-export function writeValues(
-  database: Database,
-  given: readonly RawValue[],
-  [key, text]: readonly [Key, string],
-  isCounted: boolean,
-): Promise<void> {
-  const writes = [...new Map(given)];
-  return database.transact(true, [TABLE], lookupsFor(writes), ([used, ...found]): Change[] => {
-    const growth = isCounted ? growthOf(writes, found) : 0;
-    const counter: Change = [TABLE, USED_KEY, bytesOf(String(Number(rowText(used?.[0])) + growth))];
-    return [...writes.map(changeOf), [TABLE, key, bytesOf(text)], ...(growth === 0 ? [] : [counter])];
-  });
+  /** Returns the value stored under `key`. */
+  async read(key: string): Promise<ValueJson> {
+    let json: ValueJson = null;
+    await this.#database.transact(false, [TABLE], [lookupFor(key)], ([rows]) => void (json = jsonOf(rows?.[0])));
+    return json;
+  }
+
+  /**
+   * Reads one page of the values whose keys start with `prefix`. `after` is the last key of the previous page, if there
+   * is one. A page with fewer than `PAGE_ROWS_MAX` values is the last one.
+   */
+  async list(prefix: string, after?: string | null): Promise<ValueEntry<string>[]> {
+    const following = rowsAfter(TABLE, [SCOPE, after || prefix], PAGE_ROWS_MAX, upperBoundOf(prefix));
+    let rows: TableRow[] = [];
+    await this.#database.transact(false, [TABLE], after ? [following] : [lookupFor(prefix), following], (found) => {
+      rows = found.flat().filter(([[scope, key]]) => scope === SCOPE && String(key).startsWith(prefix));
+      return [];
+    });
+    return rows.map((row) => ({ key: String(row[0][1]), json: rowText(row) }));
+  }
+
+  /**
+   * Writes `entry` and its index entries in one commit, unless the condition fails or the value is already stored.
+   *
+   * @throws {@link ConclaveError} `quota-exceeded` or a database error.
+   */
+  async write(entry: ValueEntry, { condition, indexEntries = [], isExempt }: WriteOptions): Promise<WriteResult> {
+    const { bytesMax, storeBytes } = this.#quota;
+    const entries = [entry, ...indexEntries];
+    let before: ValueJson = null;
+    let after: ValueJson = null;
+    await this.#replace(entries, (found, countedBytes) => {
+      before = after = jsonOf(found[0]?.[0]);
+      if (before === entry.json || (condition.kind === "equals" && condition.json !== before)) return [];
+
+      const growth = growthOf(entries, found);
+      const totalBytes = (storeBytes?.() ?? countedBytes) + growth;
+      if (!isExempt && growth > 0 && totalBytes > bytesMax) {
+        const limited = storeBytes ? "the store" : "the values";
+        throw new ConclaveError(
+          "quota-exceeded",
+          `${limited} cannot exceed ${bytesMax} bytes in total: delete some values`,
+        );
+      }
+
+      after = entry.json;
+      const changes = entries.map(changeFor);
+      if (!storeBytes) changes.push(counterChange(totalBytes));
+      return changes;
+    });
+    return { before, after };
+  }
+
+  /**
+   * Writes a batch of migrated values, ignoring the quota. If a key appears twice, the last entry wins. The same commit
+   * writes `checkpoint`, a row of the same table that records the migration's progress.
+   */
+  writeBatch(batch: readonly ValueEntry[], checkpoint: { readonly key: Key; readonly text: string }): Promise<void> {
+    const entries = [...new Map(batch.map((entry) => [entry.key, entry])).values()];
+    return this.#replace(entries, (found, countedBytes) => {
+      const changes = entries.map(changeFor);
+      changes.push([TABLE, checkpoint.key, bytesOf(checkpoint.text)]);
+      const growth = growthOf(entries, found);
+      if (!this.#quota.storeBytes && growth !== 0) changes.push(counterChange(countedBytes + growth));
+      return changes;
+    });
+  }
+
+  /** Runs a write transaction in which `decide` receives the current row of each entry, and the byte counter. */
+  #replace(
+    entries: readonly ValueEntry[],
+    decide: (found: FoundRows, countedBytes: number) => Change[],
+  ): Promise<void> {
+    const lookups = [rowAt(TABLE, COUNTER_KEY), ...entries.map(({ key }) => lookupFor(key))];
+    return this.#database.transact(true, [TABLE], lookups, ([counter, ...found]) =>
+      decide(found, Number(rowText(counter?.[0]))),
+    );
+  }
 }

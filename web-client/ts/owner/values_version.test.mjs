@@ -5,9 +5,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { currentValuesVersion, VALUE_MIGRATIONS, VALUES_BASELINE } from "../rules/value_migrations.ts";
 import { MemoryDatabase } from "../hosts/memory_database.ts";
-import { ANY, readValue, TABLE, writeValue } from "./value_rows.ts";
+import { TABLE, ValueRows } from "./value_rows.ts";
 import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values_version.ts";
 
+const ALWAYS = { condition: { kind: "always" } };
 const RELEASED = currentValuesVersion();
 VALUE_MIGRATIONS.push(
   { prefix: "old/", writesFor: (key, text) => [[key, `${text}!`]] },
@@ -37,7 +38,7 @@ async function migrate(database, fatalCommit) {
     if (isWrite && ++commits === fatalCommit) throw new Error("planted");
     return database.transact(isWrite, ...rest);
   };
-  await migrateValues({ transact }, await versionOf(database), true, new AbortController().signal);
+  await migrateValues(new ValueRows({ transact }), await versionOf(database), new AbortController().signal);
   return commits;
 }
 
@@ -73,14 +74,16 @@ test("each migration rewrites each value once and counts its bytes, whichever co
     [4, RELEASED + 2, "old/163"],
   ]) {
     const database = storeOf(RELEASED);
-    await writeValue(database, ["old", '"kept"'], ANY);
-    for (const number of numbers) await writeValue(database, [`old/${number}`, `"${number}"`], ANY);
+    const rows = new ValueRows(database);
+    await rows.write({ key: "old", json: '"kept"' }, ALWAYS);
+    for (const number of numbers) await rows.write({ key: `old/${number}`, json: `"${number}"` }, ALWAYS);
     await assert.rejects(migrate(database, fatalCommit), /planted/);
     assert.deepEqual(await versionOf(database), { version, after });
     assert.equal(await migrate(database), 5 - fatalCommit);
 
-    for (const [key, json] of expected) assert.equal(await readValue(database, key), json);
-    await assert.rejects(writeValue(database, ["a", "1"], ANY, [], bytes + 1), { code: "quota-exceeded" });
-    await writeValue(database, ["a", "1"], ANY, [], bytes + 2);
+    for (const [key, json] of expected) assert.equal(await rows.read(key), json);
+    const writeWithin = (bytesMax) => new ValueRows(database, { bytesMax }).write({ key: "a", json: "1" }, ALWAYS);
+    await assert.rejects(writeWithin(bytes + 1), { code: "quota-exceeded" });
+    await writeWithin(bytes + 2);
   }
 });

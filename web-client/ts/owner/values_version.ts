@@ -14,10 +14,10 @@ import {
   type ValueMigration,
   VALUES_BASELINE,
 } from "../rules/value_migrations.js";
-import type { Database, Databases } from "../hosts/host.js";
+import type { Databases } from "../hosts/host.js";
 import { readValues } from "../hosts/keys/tables.js";
 import { nextTask } from "../time/yield.js";
-import { listValues, PAGE_ROWS_MAX, type RawValue, TABLE, writeValues } from "./value_rows.js";
+import { PAGE_ROWS_MAX, TABLE, type ValueEntry, type ValueRows } from "./value_rows.js";
 
 const KEY = ["note-version"];
 
@@ -78,18 +78,17 @@ export function refusalOf(stored: ValuesVersion | undefined): Refusal | undefine
 
 /**
  * Records the current version in a new store, or runs the pending migrations of an existing one. Check `refusalOf`
- * first. For `isCounted`, see `writeValues`.
+ * first.
  *
  * @throws {@link ConclaveError} `migration-failed` or a database error; or the signal's abort reason.
  */
 export async function migrateValues(
-  database: Database,
+  rows: ValueRows,
   stored: ValuesVersion | undefined,
-  isCounted: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const commit = (writes: readonly RawValue[], reached: ValuesVersion) =>
-    writeValues(database, writes, [KEY, JSON.stringify(reached)], isCounted);
+  const commit = (writes: readonly ValueEntry[], reached: ValuesVersion) =>
+    rows.writeBatch(writes, { key: KEY, text: JSON.stringify(reached) });
   if (stored === undefined) return commit([], { version: currentValuesVersion() });
 
   let version = finishedVersion(stored);
@@ -98,9 +97,9 @@ export async function migrateValues(
     version += 1;
     do {
       signal.throwIfAborted();
-      const page = await listValues(database, migration.prefix, after ?? "");
+      const page = await rows.list(migration.prefix, after);
       const writes = page.flatMap((value) => rewrite(migration, value));
-      after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.[0];
+      after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.key;
       await commit(writes, { version, after });
       // Yield after each page, because a Durable Object commits only between tasks.
       await nextTask();
@@ -108,9 +107,11 @@ export async function migrateValues(
   }
 }
 
-function rewrite(migration: ValueMigration, [key, json]: RawValue): RawValue[] {
+function rewrite(migration: ValueMigration, { key, json }: ValueEntry<string>): ValueEntry[] {
   try {
-    return migration.writesFor(key, JSON.parse(json)).map(([key, value]) => [key, JSON.stringify(value) ?? ""]);
+    return migration
+      .writesFor(key, JSON.parse(json))
+      .map(([key, value]) => ({ key, json: JSON.stringify(value) ?? null }));
   } catch (cause) {
     const message = `the value ${key} cannot be migrated: ${describeError(cause)}. Keep the store, and report this`;
     throw new ConclaveError("migration-failed", message, { cause });

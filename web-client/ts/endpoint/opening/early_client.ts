@@ -112,7 +112,9 @@ export class EarlyClient implements EndpointClient, EarlyStore {
     if (this.#phase === "open") return this.#client.call(operation, args, signal);
     const hold = () => this.#heldCalls.call(operation, args, signal);
     const isEarly = this.#phase === "checking" && SAME_ANSWERS.includes(operation);
-    return (isEarly ? this.#read(operation, args).then((answer) => answer ?? hold()) : hold()) as Promise<ResultOf<O>>;
+    // Only `undefined` means that the engine must serve the call. `readValue` returns `null` for a missing value.
+    const orHold = (answer: unknown) => (answer === undefined ? hold() : answer);
+    return (isEarly ? this.#read(operation, args).then(orHold) : hold()) as Promise<ResultOf<O>>;
   }
 
   async history(address: Address, options: HistoryOptions): Promise<HistoryPage | undefined> {
