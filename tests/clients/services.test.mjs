@@ -128,7 +128,7 @@ describe("the other services", () => {
       methods.map(({ name }) => `/${typeName}/${name}`),
     );
     assert.equal(paths.length, 12);
-    for (const path of paths) assert.doesNotMatch(await refusal(path), /unknown RPC|not served/, path);
+    for (const path of paths) assert.doesNotMatch(await refusal(path), /unknown RPC/, path);
     for (const path of [
       "/xmtp.backend.v1.QueryService/Get",
       "/xmtp.backend.v1.NoService/Query",

@@ -8,12 +8,13 @@
 
 use std::iter::repeat_n;
 
+use super::summary_store::SummaryStore;
 use super::weight;
 use crate::engine::io::OpenError;
 use crate::engine::io::limits::PARTIES_TO_FILL_CACHE;
 use crate::engine::io::timing::CONTENDED_TICK_MS;
 use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
-use crate::store::{Corruption, Key, Read, Source, Table};
+use crate::store::{Corruption, Key, Table};
 use crate::values::ConversationId;
 
 /// The sizes of the successive pages that one tick reads from the due queue. Most ticks need only the first
@@ -79,7 +80,7 @@ impl DueQueue {
     /// whose rows are stale because they are loaded or were changed by the current batch.
     pub(super) fn choose(
         &mut self,
-        source: &dyn Source,
+        summaries: &SummaryStore,
         slots: usize,
         mut taken: Vec<Option<Party>>,
         is_skipped: &dyn Fn(&ConversationId) -> bool,
@@ -93,7 +94,7 @@ impl DueQueue {
         let per_party = slots.div_ceil(PARTIES_TO_FILL_CACHE);
         for rows_max in PAGE_ROWS {
             let after = self.scan.after.clone().unwrap_or(Index::Work.prefix());
-            let page = source.page(Table::Summaries, &after, rows_max)?;
+            let page = summaries.source().page(Table::Summaries, &after, rows_max)?;
             for (key, _) in page.rows {
                 let row = IndexRow::parse(&key)?;
                 let due_ms = row.number;
@@ -109,7 +110,7 @@ impl DueQueue {
                     self.on_due(now_ms + CONTENDED_TICK_MS);
                     return Ok(chosen);
                 } else if taken.iter().filter(|payer| **payer == row.party).count() < per_party {
-                    let (due, summary) = read_due(source, row.conversation_id)?;
+                    let (due, summary) = read_due(summaries, row.conversation_id)?;
                     taken.extend(repeat_n(row.party, weight::slots(&summary, slots)));
                     chosen.push((due, summary));
                 } else if !self.scan.at_limit.contains(&row.party) {
@@ -137,13 +138,10 @@ impl DueQueue {
 }
 
 /// Reads the summary and due time of a conversation listed in the due queue.
-fn read_due(source: &dyn Source, id: ConversationId) -> Result<(Due, SummaryRow), OpenError> {
-    let key = SummaryRow::key_of(id);
-    let summary: Option<SummaryRow> = source
-        .read(&[Read::Row(Table::Summaries, key.clone())])?
-        .row(&key)?;
+fn read_due(summaries: &SummaryStore, id: ConversationId) -> Result<(Due, SummaryRow), OpenError> {
     let problem = "the due queue lists a conversation that is not due";
-    summary
+    summaries
+        .get(&id)?
         .and_then(|summary| Some((summary.due?, summary)))
-        .ok_or_else(|| Corruption::at(Table::Summaries, &key, problem).into())
+        .ok_or_else(|| Corruption::at(Table::Summaries, &SummaryRow::key_of(id), problem).into())
 }

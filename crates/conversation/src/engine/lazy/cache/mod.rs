@@ -346,10 +346,9 @@ impl ConversationCache {
         let taken = self.taken(self.scheduler.scheduled());
         let is_skipped =
             |id: &ConversationId| self.entries.contains_key(id) || self.summaries.is_uncommitted(id);
-        let source = self.summaries.source();
         let candidates = self
             .due_queue
-            .choose(source, self.slots, taken, &is_skipped, now_ms)?;
+            .choose(&self.summaries, self.slots, taken, &is_skipped, now_ms)?;
 
         let mut gate = SuspectGate::new(self.entries.values().any(CacheEntry::is_suspect));
         for (mut due, summary) in candidates {
