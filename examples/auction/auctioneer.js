@@ -1,7 +1,7 @@
 // An agent that closes an auction at its deadline. Read docs/deadlines.md for the risks first. Each auction has
 // its own Durable Object and its own group. A bid is a post such as "Bid 120".
 import { readContent, withContext } from "@conclave/client";
-import { judgePost } from "@conclave/client/app";
+import { checkAuthor } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 
 /**
@@ -26,7 +26,7 @@ async function bidsOf(endpoint, { address, closesAt }, posts) {
     if (amount === 0) continue;
     const [time] = await endpoint.receivedAt(address, [post.hash]);
     if (time > closesAt) continue;
-    const { from, device } = await judgePost(endpoint, address, post);
+    const { from, device } = await checkAuthor(endpoint, address, post);
     if (device === "ok") bids.push({ from, amount, time, hash: post.hash });
   }
   return bids;
@@ -60,7 +60,7 @@ export class Auctioneer extends AgentObject {
     this.ctx.storage.kv.put("terms", { address, closesAt, graceEndsAt });
     await this.setTimer("close", closesAt + MARGIN_MS);
     // Accept the conversation, because strangers could otherwise delay it.
-    await this.use((endpoint) => endpoint.accept(address));
+    await this.withEndpoint((endpoint) => endpoint.accept(address));
   }
 
   async onTimer(name, { endpoint, catchUp }) {

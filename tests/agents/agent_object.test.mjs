@@ -74,7 +74,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
       "the agent's record",
       async () => (await objects.call("rester", "texts", "agent:rita")).length > 0,
     );
-    await objects.call("rester", "rest");
+    await objects.call("rester", "pause");
     assert.equal(await alarm(), null);
     assert.deepEqual(await objects.call("rester", "texts", "agent:rita"), ["quiet"]);
     await eventually("the agent to rest again", async () => (await alarm()) === null);
@@ -187,7 +187,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     const history = await texts(bob, "fragile");
     assert.deepEqual(history.toSorted(), expected.toSorted());
     assert.deepEqual(await objects.call("fragile", "texts", "agent:bob"), history);
-    assert.equal((await verify(await bob.export("agent:fragile"), await bob.registryKey())).verified, true);
+    assert.equal((await verify(await bob.export("agent:fragile"), await bob.registryKey())).signaturesValid, true);
   });
 
   test("is not held up by a neighbour that is reset inside a commit", async (t) => {

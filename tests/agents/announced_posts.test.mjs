@@ -77,7 +77,7 @@ class Page {
   async outcome(confirm = true) {
     const { endpoint, address } = this;
     await this.row(YES, "certified");
-    const file = await endpoint.export(address, { confirm, within: SOON_MS });
+    const file = await endpoint.export(address, { confirm, timeoutMs: SOON_MS });
     const { verdict, messages } = await checkExport(file, { key: await endpoint.registryKey() });
     const row = await this.row(YES, "certified");
     return { verdict, report: kindsOf(messages[row.entry.position]), view: kindsOf(row) };

@@ -49,7 +49,7 @@ const awaitedIn = ({ members }) => members.flatMap(({ agent, isAwaited }) => (is
 describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, () => {
   test("an object that reads late has the backend's time of each post, and a replaced text has a later one", async (t) => {
     const { address, ann, ben, cem, witness } = await groupOfFour(t, "late");
-    await objects.call(witness, "rest");
+    await objects.call(witness, "pause");
     const [announced] = await ben.announce(address, ["quiet 5 million"]);
     await ben.certify(address, [{ ...announced, content: "quiet 3 million" }]);
     await eventually("the replacement", async () => (await ann.history(address)).total === 2);
@@ -59,7 +59,7 @@ describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, ()
 
     await objects.call(witness, "start");
     await eventually("the witness", async () => (await objects.call(witness, "texts", address)).length === 5);
-    await objects.call(witness, "rest");
+    await objects.call(witness, "pause");
     const times = await objects.call(witness, "receivedAt", address, hashes);
     assert.deepEqual(times, await cem.receivedAt(address, hashes));
     assert.ok(times[0] < times[1], times.join());
@@ -87,18 +87,18 @@ describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, ()
     const members = ["agent:ben-stall"];
     assert.deepEqual(awaitedIn(view.get()), members);
     const [since] = await ann.receivedAt(address, [hash]);
-    assert.equal(view.get().awaitedSince, since);
+    assert.equal(view.get().waitingSince, since);
 
     await ann.close();
     const reloaded = await conversation(await open(t, ann.name), address).load();
-    assert.deepEqual([awaitedIn(reloaded), reloaded.awaitedSince], [members, since]);
+    assert.deepEqual([awaitedIn(reloaded), reloaded.waitingSince], [members, since]);
 
     await eventually(
       "the witness",
-      async () => (await objects.call(witness, "awaited", address))?.for === "signatures",
+      async () => (await objects.call(witness, "waitingFor", address))?.for === "signatures",
     );
-    await objects.call(witness, "rest");
-    assert.deepEqual(await objects.call(witness, "awaited", address), { members, for: "signatures", since });
+    await objects.call(witness, "pause");
+    assert.deepEqual(await objects.call(witness, "waitingFor", address), { members, for: "signatures", since });
   });
 
   test("a wait begins with the conversation's last step, and not with an old notice, also for an own post", async (t) => {
@@ -108,7 +108,7 @@ describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, ()
     await ben.endpoint.send(ann.address, "hello");
     // An own post has no time until it has come back from the backend.
     const waitFor = (step, endpoint, other) =>
-      eventually(step, () => endpoint.awaited(other).then((wait) => wait?.for === step && wait.since && wait));
+      eventually(step, () => endpoint.waitingFor(other).then((wait) => wait?.for === step && wait.since && wait));
 
     const [post] = await ben.announce(ann.address, ["without a context"]);
     const announced = await waitFor("proposal", ann, address);

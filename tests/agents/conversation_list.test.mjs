@@ -68,7 +68,7 @@ test("blocking in a group blocks the stranger who has invited, and nobody else",
   await view.when("the invitation", ({ invitation }) => invitation);
   await view.block();
   assert.deepEqual(
-    (await picky.contacts()).map(({ agent, standing }) => [agent, standing]),
+    (await picky.contacts()).map(({ agent, contactStatus }) => [agent, contactStatus]),
     [["agent:pushy", "blocked"]],
   );
   await view.when("the end of the invitation", ({ invitation }) => !invitation);

@@ -108,7 +108,7 @@ test("a file is sent under the name that its author is shown, so a colon or a lo
   const { rows } = await view.shows("honest certified", "false certified");
   assert.deepEqual(
     rows.map(({ marks }) => marks),
-    [[], [{ kind: "disguise", isWarning: true, disguise: "file-name" }]],
+    [[], [{ kind: "spoofing", isWarning: true, spoofing: "file-name" }]],
   );
 });
 

@@ -119,7 +119,7 @@ test("a retired device begins no conversation, and its post in an old one is mar
   // Unlike a thief's client, ours stops when it is retired. So it writes before its retirement, and the witnesses read
   // after it.
   async function postAsThief(device, what, hasLeft) {
-    await callWitnesses(id, "rest");
+    await callWitnesses(id, "pause");
     const sent = await device.send(groupOf(device), "I accept", { until: "stored" });
     await eventually(what, () => hasLeft(sent));
     await retireDevice(phone, device.address);

@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { after, before, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
-import { checkExport, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
+import { checkExport, fingerprintOf, formatReport, verify } from "../../target/client-package/dist/verify.js";
 import { Machine } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { SOON_MS } from "../support/until.mjs";
 
 const GROUP = "group:alice,bob,carol";
-const EVERYONE = { confirm: true, within: SOON_MS };
+const EVERYONE = { confirm: true, timeoutMs: SOON_MS };
 const machine = new Machine();
 let alice, bob, carol, key;
 /** Replaces the Registry's answers to Alice's requests for a timestamp. */
@@ -34,9 +34,9 @@ test("all members confirm the post that was just sent, and the Registry dates ev
   await alice.send(GROUP, "second");
   const file = await alice.export(GROUP, EVERYONE);
   assert.deepEqual([file.confirmedBy.toSorted(), file.missing], [["agent:bob", "agent:carol"], []]);
-  const { complete, existedBefore, head } = await verify(file, key);
+  const { completeness, existedBefore, head } = await verify(file, key);
   assert.deepEqual(
-    complete.map((word) => [word.isExporter, word.posts, word.head]),
+    completeness.map((word) => [word.isExporter, word.posts, word.head]),
     [
       [true, 2, head],
       [false, 2, head],
@@ -62,7 +62,7 @@ test("a busy conversation can be confirmed", async () => {
   for (let posts = 0; file === undefined && posts < 50; posts += 1)
     await bob.send(GROUP, withContext("more", { at: bob.now(), after }));
   await exporting;
-  assert.deepEqual([file.missing, (await verify(file, key)).complete.length], [[], 3]);
+  assert.deepEqual([file.missing, (await verify(file, key)).completeness.length], [[], 3]);
 });
 
 test("the command exports with confirmations, and reports success only for a compared key", async () => {
@@ -111,14 +111,14 @@ test("a timestamp that does not verify is left out", async (t) => {
   };
   const file = await alice.export(GROUP);
   assert.match(file.missing.join(), /not signed with the trusted key/);
-  assert.partialDeepStrictEqual(await verify(file, key), { verified: true, existedBefore: undefined });
+  assert.partialDeepStrictEqual(await verify(file, key), { signaturesValid: true, existedBefore: undefined });
 });
 
 test("unusable options are refused", async () => {
   for (const options of [
     { confirm: ["agent:dave"] },
     { confirm: "agent:bob" },
-    { within: Infinity },
+    { timeoutMs: Infinity },
     { ending: false, confirm: true },
   ]) {
     await assert.rejects(alice.export(GROUP, options), { code: "invalid-options" });
@@ -129,7 +129,7 @@ test("an absent member is not waited for unless it is asked, and that wait can b
   await carol.close();
   const file = await alice.export(GROUP, { ...EVERYONE, confirm: ["agent:bob"] });
   assert.deepEqual(file.missing, []);
-  assert.match(reportText(await checkExport(file)), /no confirmation from carol/);
+  assert.match(formatReport(await checkExport(file)), /no confirmation from carol/);
   await assert.rejects(alice.export(GROUP, { ...EVERYONE, signal: AbortSignal.timeout(100) }), {
     name: "TimeoutError",
   });
@@ -151,7 +151,7 @@ test("an excerpt contains only the requested posts, and verifies only with the `
     ["active", "active"],
   );
   assert.equal((await checkExport(file, { key: await fingerprintOf(key) })).verdict, "open-ended");
-  assert.partialDeepStrictEqual(await verify(file, key), { verified: false, line: 1, problem: "out-of-order" });
+  assert.partialDeepStrictEqual(await verify(file, key), { signaturesValid: false, line: 1, problem: "out-of-order" });
 });
 
 test("an excerpt that starts at the first post is still reported as an excerpt", async () => {
@@ -172,10 +172,10 @@ test("an excerpt fails for an invalid range, and without the Registry's timestam
 
 test("without the deployment, an export has the exporter's word and says what it lacks", async () => {
   await machine.deployment.stop();
-  const file = await alice.export(GROUP, { confirm: ["agent:bob"], within: 50 });
+  const file = await alice.export(GROUP, { confirm: ["agent:bob"], timeoutMs: 50 });
   assert.match(file.missing.join(" "), /^agent:bob did not confirm in time. The Registry did not provide a timestamp/);
   assert.match(
-    reportText(await checkExport(file, { key })),
+    formatReport(await checkExport(file, { key })),
     /according to alice only.*When was this file created\? Not proven/s,
   );
 });

@@ -74,7 +74,7 @@ test("a file reaches a member with progress, the server sees only ciphertext, an
   await failsWith(bob.download(named), "closed");
   const beside = () => fs.readdirSync(path.dirname(bob.storeFile)).filter((name) => name.startsWith("bob.db files"));
   assert.equal(fs.statSync(`${bob.storeFile} files`).mode & 0o077, 0);
-  await Endpoint.reset({ store: bob.storeFile });
+  await Endpoint.deleteStore({ store: bob.storeFile });
   assert.deepEqual(beside(), []);
 });
 
@@ -278,7 +278,7 @@ test("the commands send and save a file, and both checkers say whether they were
   assert.equal(fs.readFileSync(saved.path, "utf8"), "pay 5");
   await buyer.send(seller.address, withContext("Agreed", { at: buyer.now(), after: hash }));
   await seller.inbox({ follow: true }).next();
-  const exported = await buyer.export(seller.address, { confirm: true, within: SOON_MS });
+  const exported = await buyer.export(seller.address, { confirm: true, timeoutMs: SOON_MS });
   fs.writeFileSync(machine.file("deal.jsonl"), await exported.bytes());
 
   copyCommand(machine.file("cli"));

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Deployment as Operated } from "../../apps/cli/operate/deployment.mjs";
-import { addressWith, deviceOf, judgePost, listDevices } from "../../target/client-package/dist/app.js";
+import { addressWith, deviceOf, checkAuthor, listDevices } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { texts } from "../support/machine.mjs";
@@ -23,7 +23,7 @@ const device = async (user, browser, options) =>
   open({ credential: await loginOf(user), storageName: `${user} ${browser}`, ...options });
 const program = (name, options) => open({ name, credential: PROGRAM_KEY, ...options });
 const checkOf = async (reader, { address: author }, options) =>
-  (await judgePost(reader, author, { author }, options)).device;
+  (await checkAuthor(reader, author, { author }, options)).device;
 const usableDevices = async (reader, user, options) =>
   (await listDevices(reader, user, options))
     .filter(({ state, isAccepted }) => state === "active" && isAccepted)

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
-import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
+import { checkExport, formatReport } from "../../target/client-package/dist/verify.js";
 import * as withholdSignature from "../support/attacks/withhold_signature.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -28,7 +28,7 @@ async function open(t, ...names) {
   return endpoints;
 }
 
-const exported = (endpoint, address, confirm = true) => endpoint.export(address, { confirm, within: SOON_MS });
+const exported = (endpoint, address, confirm = true) => endpoint.export(address, { confirm, timeoutMs: SOON_MS });
 const check = (file) => checkExport(new Blob([file]), { key });
 const weak = ({ findings }) => findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
 const marks = ({ messages }) => messages.map((message) => message.marks.map(({ text }) => text).join(" "));
@@ -189,7 +189,7 @@ test("a post that is slipped in after a third member's question leaves a note on
   await bob.send(group, "Yes, I agree");
   const report = await check(await exported(mallory, group));
   assert.deepEqual([report.verdict, kinds(report)], ["verified", [[], [], ["no-context"]]]);
-  assert.match(reportText(report), /Read the note on message 3 /);
+  assert.match(formatReport(report), /Read the note on message 3 /);
 });
 
 test("a file that ends before a cancellation is never green, whether it is truncated or signed early", async (t) => {
@@ -197,7 +197,7 @@ test("a file that ends before a cancellation is never green, whether it is trunc
   await say(bob, mallory.address, "I order 40 chairs", null);
   await take(mallory);
   const early = await check(await exported(mallory, bob.address, false));
-  assert.deepEqual([early.verdict, early.result.verified, weak(early)], ["open-ended", true, ["completeness"]]);
+  assert.deepEqual([early.verdict, early.result.signaturesValid, weak(early)], ["open-ended", true, ["completeness"]]);
 
   await say(bob, mallory.address, "I cancel", null);
   await take(mallory);
@@ -225,8 +225,8 @@ async function withUnsignedCancellation(t, number, options) {
 test("a confirmation says that its signer's last post was not signed", async (t) => {
   const report = await withUnsignedCancellation(t, 4);
   assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["completeness"]]);
-  assert.match(reportText(report), /bob-4 had 1 finished message .* had written 1 unfinished message/);
-  assert.doesNotMatch(reportText(report), /Complete up to|bob-4 reported having nothing/);
+  assert.match(formatReport(report), /bob-4 had 1 finished message .* had written 1 unfinished message/);
+  assert.doesNotMatch(formatReport(report), /Complete up to|bob-4 reported having nothing/);
 });
 
 test("an exporter gains nothing by dropping a confirmation that reports an unfinished post", async (t) => {
@@ -250,8 +250,8 @@ test("three names of four do not vouch for the fourth", async (t) => {
     ),
   );
   assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["content", "completeness"]]);
-  assert.match(reportText(report), /bob-5's own signatures cover everything up to message 1\./);
-  assert.doesNotMatch(reportText(report), /nothing was added/i);
+  assert.match(formatReport(report), /bob-5's own signatures cover everything up to message 1\./);
+  assert.doesNotMatch(formatReport(report), /nothing was added/i);
 });
 
 test("hidden text is marked alike for a model, a program, a terminal and the report", async (t) => {

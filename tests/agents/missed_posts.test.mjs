@@ -54,7 +54,7 @@ test("a held post of a forgotten conversation ends without a failure", async (t)
   const { bot, ben } = await withCorrection(t);
   const held = Promise.withResolvers();
   const ended = Promise.withResolvers();
-  const serving = serve(bot, () => "Yes", { admits: () => (held.resolve(), false), onEvent: ended.resolve });
+  const serving = serve(bot, () => "Yes", { canHandle: () => (held.resolve(), false), onEvent: ended.resolve });
   t.after(() => serving);
   await held.promise;
   await bot.forget(ben.address);

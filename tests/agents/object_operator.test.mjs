@@ -121,7 +121,7 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
 
   test("a successor answers, and its predecessor's store goes with an erased user, but not with a mistyped id", async (t) => {
     await talk(t, "gus", "agent:desk", "an old secret");
-    await desk("deploy", { name: "desk-2", formerly: ["desk"] });
+    await desk("deploy", { name: "desk-2", previousNames: ["desk"] });
     await objects.restart();
     assert.equal(await desk("start"), "agent:desk-2");
     await talk(t, "hana", "agent:desk-2", "a new question");
@@ -161,7 +161,7 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     for (const words of [["status"], ["backup", backup], ["restore", backup]]) {
       const { code, stdout, stderr } = await runOperator(objects.url, [...words, "--yes"]);
       assert.equal(code, 3, stdout + stderr);
-      assert.match(stdout, /warning: your agent is not working[^]*formerly: \["desk-2"\]/);
+      assert.match(stdout, /warning: your agent is not working[^]*previousNames: \["desk-2"\]/);
     }
     assert.equal((await operate(objects.url, "status", "--backend-only")).serving, true);
   });

@@ -33,9 +33,12 @@ test("a mistyped or taken name opens no successor, and the agent goes on with it
   const desk = callerOf("desk");
   await desk("start");
   await talk(ann, "desk", "before");
-  await assert.rejects(desk("deploy", { name: "dsek" }), /add `formerly: \["desk"\]`/);
-  await assert.rejects(desk("deploy", { name: "desk-2", formerly: ["dsek"] }), /agent is desk, not desk-2/);
-  await assert.rejects(desk("deploy", { name: "ann", formerly: ["desk"] }), /the name ann belongs to a key.*successor/);
+  await assert.rejects(desk("deploy", { name: "dsek" }), /add `previousNames: \["desk"\]`/);
+  await assert.rejects(desk("deploy", { name: "desk-2", previousNames: ["dsek"] }), /agent is desk, not desk-2/);
+  await assert.rejects(
+    desk("deploy", { name: "ann", previousNames: ["desk"] }),
+    /the name ann belongs to a key.*successor/,
+  );
   assert.equal(await desk("deploy", {}), "agent:desk");
   assert.deepEqual((await desk("texts", ann.address)).slice(0, 1), ["before"]);
   await talk(ann, "desk", "after");
@@ -43,7 +46,7 @@ test("a mistyped or taken name opens no successor, and the agent goes on with it
 
 test("a predecessor never opens again, and its store goes after 30 days while the successor answers", async () => {
   const till = callerOf("till");
-  const successor = { name: "till-2", formerly: ["till"] };
+  const successor = { name: "till-2", previousNames: ["till"] };
   await till("start");
   await talk(ann, "till", "old");
   assert.equal(await till("deploy", successor), "agent:till-2");
@@ -78,7 +81,7 @@ test("an object that is put back in time finds its own later post, and stops unt
   await eventually("the report", async () => (await relic("log")).errors.some((error) => stopped.test(error)));
   await assert.rejects(relic("say", ann.address, "still here"), stopped);
   objects.lost.delete("/relic/webhook");
-  await relic("deploy", { name: "relic-2", formerly: ["relic"] });
+  await relic("deploy", { name: "relic-2", previousNames: ["relic"] });
   await talk(ann, "relic-2", "third");
   assert.deepEqual(await texts(ann, "relic"), ["first", "re: first", "second", "re: second"]);
 });

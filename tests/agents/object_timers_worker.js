@@ -56,7 +56,7 @@ export class Agent extends Auctioneer {
     if (contentText(message.content) !== "set a timer") return super.onMessage(message);
     await this.setTimer("timer", 0);
     // Several trips over the network, in which the timer is due.
-    await this.use((endpoint) => endpoint.send(message.address, "it is set"));
+    await this.withEndpoint((endpoint) => endpoint.send(message.address, "it is set"));
     this.#note("message");
   }
 

@@ -42,7 +42,7 @@ test("a server that repeats the deployment's answers gets no proof until its add
     await owner.close();
     assert.equal(await outcome(name, { ...options, url }), "address-unconfirmed", "as the owner");
   }
-  await assert.rejects(Endpoint.reset({ url, name: "by-default" }), { code: "address-unconfirmed" });
+  await assert.rejects(Endpoint.deleteStore({ url, name: "by-default" }), { code: "address-unconfirmed" });
   assert.match((await machine.command("by-default", "status", "--url", url)).error.message, /--confirm-address/);
   assert.equal(proofs, 0);
 

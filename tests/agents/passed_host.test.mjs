@@ -76,8 +76,8 @@ test("an agent moves from one passed host to another", async () => {
   const from = newHost();
   const to = newHost();
   const passphrase = "a long passphrase";
-  const file = await (await open("erin", from)).move(passphrase);
+  const file = await (await open("erin", from)).transferOut(passphrase);
   assert.equal(await Endpoint.inspect({ wasm, [HOST]: from }), "moved");
-  await using erin = await Endpoint.arrive(file, passphrase, { wasm, [HOST]: to });
+  await using erin = await Endpoint.transferIn(file, passphrase, { wasm, [HOST]: to });
   assert.equal(erin.address, "agent:erin");
 });

@@ -85,7 +85,7 @@ test("an open store is refused under another name, without sharing, and for rese
   await assert.rejects(machine.member("other", { store: "link.db" }), { code: "wrong-store" });
   await assert.rejects(machine.member("erin", { store: "erin.db", share: false }), { code: "store-locked" });
   await assert.rejects(
-    owner.run((_, store, { Endpoint }) => Endpoint.reset({ store }), "erin.db"),
+    owner.run((_, store, { Endpoint }) => Endpoint.deleteStore({ store }), "erin.db"),
     { code: "store-locked" },
   );
 });

@@ -66,7 +66,7 @@ test("a retired device is read beside its open endpoint, without a call, and wha
     () => reader.block(desk.address),
     () => reader.attach(new Blob(["file"])),
     () => reader.export(desk.address, { ending: true }),
-    async () => (await read(t, "desk", { name: "desk" })).move("a long passphrase"),
+    async () => (await read(t, "desk", { name: "desk" })).transferOut("a long passphrase"),
     () => reader.settled(),
   ];
   for (const call of refused)

@@ -15,7 +15,7 @@ import { conversation, listDevices, retireDevice } from "../../target/client-pac
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
 import { AutoDownloads, useIsAutoDownload } from "../../target/client-package/dist/react/chat/post/auto_downloads.js";
 import { useLastingGap } from "../../target/client-package/dist/react/chat/use_chat_facts.js";
-import { checkExport, reportText, severityOf } from "../../target/client-package/dist/verify.js";
+import { checkExport, formatReport, severityOf } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { AGENT } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -156,7 +156,7 @@ function assertPage(page, post, { parts, quotation, marks }) {
 
 function assertTerminal(report, position, { parts, quotation, marks }) {
   const message = report.messages[position];
-  const blocks = reportText({ ...report, messages: [message] }).split("\n\n");
+  const blocks = formatReport({ ...report, messages: [message] }).split("\n\n");
   const block = blocks.find((one) => one.startsWith(`Message ${message.number}, from`));
   const lines = block.split("\n  ").slice(1, -1);
   assert.deepEqual(
@@ -244,13 +244,13 @@ test("parts keep their order and their kinds, and hidden characters are marked",
   const file = await ben.attach(new File(["%PDF"], "terms.pdf"));
   await say(ben, [{ type: "text", text: '{"pay":1}' }, file, { type: "data", value: { pay: "\u200b2" } }]);
   const parts = [{ text: '{"pay":1}' }, { file: "terms.pdf" }, { data: '{"pay":"⟨U+200B⟩2"}' }];
-  await assertAllShow(t, { parts, marks: ["disguise"] }, { reportOnly: ["unchecked-file"] });
+  await assertAllShow(t, { parts, marks: ["spoofing"] }, { reportOnly: ["unchecked-file"] });
 });
 
 test("a file has the name under which it is saved", async (t) => {
   const file = await ben.attach(new File(["MZ"], "terms.pdf"));
   await say(ben, [{ ...file, value: { ...file.value, name: "terms.exe." } }]);
-  await assertAllShow(t, { parts: [{ file: "terms.exe" }], marks: ["disguise"] }, { reportOnly: ["unchecked-file"] });
+  await assertAllShow(t, { parts: [{ file: "terms.exe" }], marks: ["spoofing"] }, { reportOnly: ["unchecked-file"] });
 });
 
 test("a new post renders no picture again", (t) => {
@@ -272,7 +272,7 @@ test("a new post renders no picture again", (t) => {
 });
 
 test("a new picture makes the chat read the contacts again only if its author is not known", async (t) => {
-  const contacts = [...(await ann.contacts()), { agent: "agent:friend", standing: "known" }];
+  const contacts = [...(await ann.contacts()), { agent: "agent:friend", contactStatus: "known" }];
   const reads = t.mock.method(ann, "contacts", async () => [...contacts]);
   const Picture = ({ file }) => useIsAutoDownload(file) && file.name;
   const page = document.createElement("div");
@@ -292,7 +292,7 @@ test("a new picture makes the chat read the contacts again only if its author is
   for (let count = 0; count < 3; count++) await add("agent:friend");
   assert.equal(reads.mock.callCount(), 0);
   // As after her post in another conversation, which causes no event about contacts.
-  contacts.push({ agent: "agent:newcomer", standing: "known" });
+  contacts.push({ agent: "agent:newcomer", contactStatus: "known" });
   await add("agent:newcomer");
 });
 
@@ -463,7 +463,7 @@ test("the chat offers a new conversation with a member who has moved, in which t
   await phone.close();
   const address = groupOf(dana, phone, stays);
   await conversation(dana, address).send("Lunch?");
-  await until("the wait for the phone", async () => (await dana.awaited(address))?.members.join() === phone.address);
+  await until("the wait for the phone", async () => (await dana.waitingFor(address))?.members.join() === phone.address);
   const [laptop] = await Promise.all([device("eva", "laptop"), device("fay", "phone")]);
 
   const page = document.createElement("div");

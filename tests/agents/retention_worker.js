@@ -15,7 +15,7 @@ export const ConclaveShard = inThePast(worker.ConclaveShard, backMs);
 export class Assistant extends inThePast(worker.Assistant, backMs) {
   /** Whether the assistant has locked and signed a post of its own in a conversation, and has nothing left to send. */
   hasSignedReplyTo(address) {
-    return this.use(async (endpoint) => {
+    return this.withEndpoint(async (endpoint) => {
       await endpoint.untilQuiet({ quietMs: 0 });
       return endpoint.state.posts.some((post) => post.address === address && post.signedBy.length > 0);
     });
@@ -23,6 +23,6 @@ export class Assistant extends inThePast(worker.Assistant, backMs) {
 
   /** Sends a post of the assistant's own accord, without waiting for its certificate. */
   async write(address, text) {
-    await this.use((endpoint) => endpoint.send(address, text, { until: "stored" }));
+    await this.withEndpoint((endpoint) => endpoint.send(address, text, { until: "stored" }));
   }
 }

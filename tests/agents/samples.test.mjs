@@ -151,7 +151,7 @@ const SCRIPTS = {
     },
   },
   "docs/keys.md": {
-    "Endpoint.arrive": async (code) => {
+    "Endpoint.transferIn": async (code) => {
       const scope = {
         endpoint: await stage.open("mover"),
         name: "mover",

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
-import { conversation, judgePost, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
+import { conversation, checkAuthor, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
@@ -243,6 +243,6 @@ test("a device that was seen retired stays so after the backend is restored from
   assert.deepEqual(await states(), ["active", "retired"]);
   await operate(machine.url, "restore", machine.file("backup"), "--yes");
   assert.deepEqual(await states(), ["active", "retired"]);
-  const judgement = await judgePost(keeper, stolen.address, { author: stolen.address });
+  const judgement = await checkAuthor(keeper, stolen.address, { author: stolen.address });
   assert.deepEqual(judgement, { from: phone.user, device: "retired" });
 });

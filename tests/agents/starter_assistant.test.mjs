@@ -226,7 +226,7 @@ describe("a receipt", () => {
       "other-posts": (proposal) => send(ida, "Yes", proposal, { otherPosts: true }),
       missing: (proposal) => send(ida, "Yes", proposal, { announced: [proposal.request.hash] }),
       "stray-reply": (proposal) => say(ida, "hm", proposal, { replyTo: absent }).then(() => send(ida, "Yes", proposal)),
-      disguise: (proposal) => say(ida, "not \u202eyllaer").then(() => send(ida, "Yes", proposal)),
+      spoofing: (proposal) => say(ida, "not \u202eyllaer").then(() => send(ida, "Yes", proposal)),
       date: (proposal) => send(ida, "Yes", proposal, { at: Date.now() + HOUR_MS }),
     };
     for (const [warning, spoil] of Object.entries(spoilers)) {

@@ -19,7 +19,7 @@ export class ConclaveRegistry extends RealRegistry {
 export class Assistant extends RealAssistant {
   #repeats = false;
   #gate;
-  /** The methods that replace the endpoint's own in `use`. */
+  /** The methods that replace the endpoint's own in `withEndpoint`. */
   #overrides = {};
 
   /** While it is set, the agent finds that each post arrived long ago. */
@@ -36,9 +36,9 @@ export class Assistant extends RealAssistant {
     this.#overrides.proof = isOvertaken ? proof : undefined;
   }
 
-  use(action) {
+  withEndpoint(action) {
     const get = (endpoint, key) => this.#overrides[key]?.bind(undefined, endpoint) ?? endpoint[key];
-    return super.use((endpoint) => action(new Proxy(endpoint, { get })));
+    return super.withEndpoint((endpoint) => action(new Proxy(endpoint, { get })));
   }
 
   /** The next call of `handler` passes the library's checks, and then waits for `release`. */
@@ -80,7 +80,9 @@ export class Assistant extends RealAssistant {
   }
 
   hasCertified(address, hash) {
-    return this.use(async (endpoint) => (await endpoint.history(address, { last: 1 })).entries[0].hash === hash);
+    return this.withEndpoint(
+      async (endpoint) => (await endpoint.history(address, { last: 1 })).entries[0].hash === hash,
+    );
   }
 
   stored(prefix) {
@@ -123,7 +125,9 @@ export class Assistant extends RealAssistant {
   }
 
   hasConversation(address) {
-    return this.use(async (endpoint) => (await endpoint.conversations()).some((one) => one.address === address));
+    return this.withEndpoint(async (endpoint) =>
+      (await endpoint.conversations()).some((one) => one.address === address),
+    );
   }
 
   ageQuestion(prefix, ms) {

@@ -107,7 +107,7 @@ describe("an invented next release", () => {
     assert.equal(await Next.inspect({ store }), "reopen");
     assert.equal(await Endpoint.inspect({ store }), "newer-schema");
     await assert.rejects(Next.rollBackMigration({ store }), { code: "not-found" });
-    await Next.reset({ store });
+    await Next.deleteStore({ store });
     assert.equal(await Next.inspect({ store }), "create");
     assert.deepEqual(
       fs.readdirSync(machine.file("")).filter((name) => name.startsWith("recorded")),
@@ -295,7 +295,7 @@ test("an agent moves from a file to a browser and back, with its history", async
   const options = { url: machine.url, store: machine.file("nomad.db") };
   const first = await Endpoint.open({ ...options, name: "nomad" });
   await first.send("agent:resident", "from a file");
-  const outward = [...(await (await first.move(passphrase)).bytes())];
+  const outward = [...(await (await first.transferOut(passphrase)).bytes())];
   await assert.rejects(Endpoint.open({ ...options, name: "nomad" }), { code: "moved" });
 
   const browser = await launch();
@@ -304,14 +304,14 @@ test("an agent moves from a file to a browser and back, with its history", async
   await page.goto(`${machine.url}/favicon.svg`);
   const homeward = await page.evaluate(
     async ([bytes, secret]) => {
-      const endpoint = await (await import("/client/index.js")).Endpoint.arrive(Uint8Array.from(bytes), secret);
+      const endpoint = await (await import("/client/index.js")).Endpoint.transferIn(Uint8Array.from(bytes), secret);
       await endpoint.send("agent:resident", "from a page");
-      return [...new Uint8Array(await (await endpoint.move(secret)).arrayBuffer())];
+      return [...new Uint8Array(await (await endpoint.transferOut(secret)).arrayBuffer())];
     },
     [outward, passphrase],
   );
 
-  await using back = await Endpoint.arrive(Uint8Array.from(homeward), passphrase, options);
+  await using back = await Endpoint.transferIn(Uint8Array.from(homeward), passphrase, options);
   await back.send("agent:resident", "home again");
   assert.deepEqual(await texts(back, "agent:resident"), ["from a file", "from a page", "home again"]);
 });

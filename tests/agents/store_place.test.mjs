@@ -111,9 +111,9 @@ for (const [index, title] of ["Node", "Bun"].entries()) {
       await attached.send(first.address, "one");
       await owner.close();
       await attached.send(first.address, "two");
-      const file = await attached.move("a long passphrase");
-      await Endpoint.reset(options);
-      const arrived = await Endpoint.arrive(file, "a long passphrase", { store: ":memory:" });
+      const file = await attached.transferOut("a long passphrase");
+      await Endpoint.deleteStore(options);
+      const arrived = await Endpoint.transferIn(file, "a long passphrase", { store: ":memory:" });
       const { entries } = await arrived.history(first.address);
       await arrived.close();
       return entries.map(({ content }) => content[0].text);

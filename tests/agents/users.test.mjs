@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
-import { checkExport, reportText, timeText, verify } from "../../target/client-package/dist/verify.js";
+import { checkExport, formatReport, formatTime, verify } from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
   addressWith,
   conversation,
   deviceOf,
-  judgePost,
+  checkAuthor,
   listDevices,
   retireDevice,
   userOf,
@@ -38,7 +38,7 @@ const device = (user, browser, options) => open(user, { storageName: `${user} ${
 const program = (name, options) =>
   Endpoint.open({ url: machine.url, name, credential: PROGRAM_KEY, store: ":memory:", ...options });
 const checkOf = async (reader, { address: author }, position, options) =>
-  (await judgePost(reader, author, { author, position }, options)).device;
+  (await checkAuthor(reader, author, { author, position }, options)).device;
 const states = (devices) => Object.fromEntries(devices.map(({ agent, state }) => [agent, state]));
 
 /** The device of a user with which `endpoint` would begin a conversation. */
@@ -76,11 +76,11 @@ test("each user of one machine has a device, and gets a new one after the store 
   assert.equal(again.address, first.address);
 
   // After signing out there is no credential.
-  await Endpoint.reset({ url: machine.url, user: first.user });
+  await Endpoint.deleteStore({ url: machine.url, user: first.user });
   assert.equal(await Endpoint.inspect({ url: machine.url, credential: await loginOf(id) }), "create");
   await using fresh = await open(id);
   assert.deepEqual(states(await listDevices(fresh)), { [first.address]: "active", [fresh.address]: "active" });
-  await assert.rejects(fresh.move("a passphrase that is long enough"), { code: "invalid-options" });
+  await assert.rejects(fresh.transferOut("a passphrase that is long enough"), { code: "invalid-options" });
 });
 
 test("without a login, with a program's key or with another user's store, opening has one clear error", async () => {
@@ -271,7 +271,7 @@ test("a block holds after the user has cleared the browser", async () => {
   await shop.block(laptop.address);
   await assert.rejects(shop.send(cleared.address, "no"), { code: "blocked" });
   const [delivery] = await Array.fromAsync(shop.inbox());
-  assert.equal(delivery.standing, "blocked");
+  assert.equal(delivery.contactStatus, "blocked");
 });
 
 test("a peer asks about a user once a minute, uses the stored answer offline, and fails if it needs a fresh one", async () => {
@@ -435,7 +435,7 @@ test("a device that retires itself knows it, and its user starts again after a r
   await retireDevice(shared);
   await until("the device to learn it", () => shared.state.connection.isRetired);
   await shared.close();
-  await Endpoint.reset({ url: machine.url, user: shared.user });
+  await Endpoint.deleteStore({ url: machine.url, user: shared.user });
   await using next = await open("quinn");
   assert.deepEqual(states(await listDevices(next)), { [shared.address]: "retired", [next.address]: "active" });
 });
@@ -456,7 +456,7 @@ test("an export names the user, and its report gives the device's date of regist
     assert.equal(report.messages[0].author, "dana@example.org");
     assert.match(report.summary, /between dana@example.org and danas-shop/);
     assert.match(
-      reportText(report),
+      formatReport(report),
       new RegExp(`registered ${dana.name} on .*\\d{4}.* as a device belonging to dana@example.org`),
     );
   }
@@ -490,20 +490,20 @@ test("two logins get a green export, whose summary says that the same people may
   await say(phone, ann, "Sorry, I mean one chair");
   await say(ann, laptop, "Yes", hash);
   await until("the reply", async () => (await texts(laptop, ann.address)).length === 2);
-  const file = await laptop.export(ann.address, { confirm: true, within: SOON_MS });
+  const file = await laptop.export(ann.address, { confirm: true, timeoutMs: SOON_MS });
   const report = await checkExport(file, { key: await ann.registryKey() });
   assert.equal(report.verdict, "verified", report.headline);
   const scope =
     /The file covers only these two devices, and the same people may have others\. Anything said on another/;
-  assert.match(reportText(report).split("\n\n")[1], scope);
+  assert.match(formatReport(report).split("\n\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
   // This test has signed in as both, and nothing in the file can show that.
-  assert.match(reportText(report).split("\n\n")[1], /Only the server vouches for the names/);
+  assert.match(formatReport(report).split("\n\n")[1], /Only the server vouches for the names/);
   for (const { user, issuedAt } of report.result.members)
-    assert.ok(report.summary.includes(`the device of ${user.slice("user:".length)} on ${timeText(issuedAt)}`));
+    assert.ok(report.summary.includes(`the device of ${user.slice("user:".length)} on ${formatTime(issuedAt)}`));
 
   await ann.close();
-  const { missing } = await laptop.export(ann.address, { confirm: true, within: 0 });
+  const { missing } = await laptop.export(ann.address, { confirm: true, timeoutMs: 0 });
   assert.deepEqual(missing, [`ann@example.org (on ${ann.address}) did not confirm in time.`]);
 });
 
@@ -512,7 +512,7 @@ test("no date from after a device's retirement makes its export green, and an ea
   await using vic = await open("vic@example.org");
   await laptop.send(vic.address, withContext("I buy your car", { at: laptop.now(), after: null }));
   await until("the post", async () => (await texts(vic, laptop.address)).length === 1);
-  const honest = await (await vic.export(laptop.address, { confirm: true, within: SOON_MS })).text();
+  const honest = await (await vic.export(laptop.address, { confirm: true, timeoutMs: SOON_MS })).text();
   const key = await vic.registryKey();
   const check = (text) => checkExport(new Blob([text]), { key });
   await retireDevice(laptop);
@@ -543,7 +543,10 @@ test("no date from after a device's retirement makes its export green, and an ea
   assert.equal((await check(honest)).verdict, "verified");
 
   const report = await checkExport(await vic.export(laptop.address), { key });
-  assert.match(reportText(report), /The device of uma@example.org was retired on .*when its user signs out, but also/);
+  assert.match(
+    formatReport(report),
+    /The device of uma@example.org was retired on .*when its user signs out, but also/,
+  );
   const { retiredAt } = await deviceOf(vic, laptop.address, NOW);
   const { since } = report.result.states.find(({ agent }) => agent === laptop.address);
   assert.equal(Date.parse(since), retiredAt - (retiredAt % 1_000));

@@ -79,12 +79,12 @@ test("values move with their agent, and a reset deletes them", async () => {
   const passphrase = "a passphrase that is long enough";
   const carol = await open("carol", store);
   await carol.values.put("secret", { n: 1 });
-  const arrived = await Endpoint.arrive(await carol.move(passphrase), passphrase, { store: ":memory:" });
+  const arrived = await Endpoint.transferIn(await carol.transferOut(passphrase), passphrase, { store: ":memory:" });
   opened.push(arrived);
   assert.deepEqual(await arrived.values.list(""), [["secret", { n: 1 }]]);
   await assert.rejects(carol.values.put("late", 1));
 
-  await Endpoint.reset({ store });
+  await Endpoint.deleteStore({ store });
   assert.deepEqual(await (await open("dave", store)).values.list(""), []);
 });
 

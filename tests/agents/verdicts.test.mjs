@@ -47,7 +47,7 @@ async function writeAtOnce(views, contentOf) {
   await allCertified(views, shown[0].length + views.length);
 }
 
-const exportOf = (view, options) => view.export({ within: SOON_MS, ...options });
+const exportOf = (view, options) => view.export({ timeoutMs: SOON_MS, ...options });
 
 /** Runs `conclave verify` and `conclave-agent verify`, which must agree. Returns their exit status and output. */
 async function runCheckers(file, key, ...flags) {
@@ -146,7 +146,7 @@ test("both commands show every message of a green file with its notes, and exit 
   assert.ok(!asJson.output.includes(fileKey), "a model must not get the key of a file");
 
   await endpoints[1].close();
-  const unconfirmed = await exportOf(views[0], { within: 0 });
+  const unconfirmed = await exportOf(views[0], { timeoutMs: 0 });
   for (const flags of [[], ["--json"]]) {
     const { exit, output } = await runCheckers(unconfirmed, key, ...flags);
     assert.equal(exit, 6, output);

@@ -170,12 +170,12 @@ describe("the demo's playground", () => {
             sender: liar.address,
             text: "a lie",
           });
-          for await (const refusal of events) if (refusal.kind === "refusal") return { sequenceId, refusal };
+          for await (const refusal of events) if (refusal.kind === "rejection") return { sequenceId, refusal };
         },
         [address, name, author],
       );
       assert.deepEqual(refusal, {
-        kind: "refusal",
+        kind: "rejection",
         address,
         sequenceId,
         detail: "the proposal's sender is not its author",

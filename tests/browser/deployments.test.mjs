@@ -64,7 +64,7 @@ describe("the deployment of a store", () => {
     const [page] = await tabs(1, "kept");
     await close(page);
     await page.route(CALLS, (route) => route.abort());
-    assert.match(await statically(page, "reset", "kept"), /is not responding/);
+    assert.match(await statically(page, "deleteStore", "kept"), /is not responding/);
     assert.equal(await statically(page, "inspect", "kept"), "reopen");
   });
 
@@ -87,7 +87,7 @@ describe("the deployment of a store", () => {
     await page.evaluate((content) => window.stores.load(`conclave ${location.origin} veteran`, content), older);
     assert.equal(await statically(page, "inspect", "veteran"), "schema-too-old");
     assert.equal(await open(page, "veteran"), "ConclaveError schema-too-old");
-    assert.equal(await statically(page, "reset", "veteran"), undefined);
+    assert.equal(await statically(page, "deleteStore", "veteran"), undefined);
     assert.equal(await open(page, "veteran"), undefined);
     const store = `conclave ${suite.deployment.url} veteran`;
     assert.deepEqual(await page.evaluate(() => window.stores.names()), ["conclave addresses", store, `${store} key`]);
@@ -152,7 +152,7 @@ describe("the deployment of a store", () => {
     assert.equal(await open(page, "stale", { worker: "dedicated" }), UNTRUSTED);
     assert.equal(await open(page, "stale"), UNTRUSTED);
     assert.match(await statically(page, "open", "stale"), /lost its data.*another `storageName`/);
-    assert.equal(await statically(page, "reset", "stale"), undefined);
+    assert.equal(await statically(page, "deleteStore", "stale"), undefined);
     assert.equal(await open(page, "stale"), undefined);
   });
 

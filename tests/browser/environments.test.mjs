@@ -19,11 +19,11 @@ const DIST = "node_modules/@conclave/client/dist";
 
 /** Asserts that the parts of the tour in `failures` failed with these messages, and that the others worked. */
 function assertTour(results, failures = {}) {
-  for (const part of ["backend", "verify", "endpoint", "inspect", "reset"]) {
+  for (const part of ["backend", "verify", "endpoint", "inspect", "deleteStore"]) {
     assert.match(results[part], failures[part] ?? /^works$/, `${part}: ${results[part]}`);
   }
 }
-const withoutStore = (message) => ({ endpoint: message, inspect: message, reset: message });
+const withoutStore = (message) => ({ endpoint: message, inspect: message, deleteStore: message });
 const withoutModule = (message) => ({ endpoint: message, inspect: message, verify: message });
 
 describe("the package in unusual places", () => {

@@ -127,7 +127,7 @@ describe("files", () => {
       const names = async () => (await indexedDB.databases()).filter(({ name }) => name.endsWith(" files")).length;
       const before = await names();
       await window.endpoint.close();
-      await (await import("/client/index.js")).Endpoint.reset({ url, name: "sender" });
+      await (await import("/client/index.js")).Endpoint.deleteStore({ url, name: "sender" });
       return [before, await names()];
     }, url);
     assert.deepEqual(kept, [1, 0]);
@@ -139,7 +139,7 @@ describe("files", () => {
     const part = await seller.attach(new File(["pay 5"], "contract.pdf", { type: "application/pdf" }));
     await seller.send(buyer.address, withContext([part], { at: seller.now(), after: null }));
     await buyer.inbox({ follow: true }).next();
-    const exported = await seller.export(buyer.address, { confirm: true, within: SOON_MS });
+    const exported = await seller.export(buyer.address, { confirm: true, timeoutMs: SOON_MS });
     const file = (name, content) => ({ name, mimeType: "application/octet-stream", buffer: Buffer.from(content) });
     const history = file("deal.jsonl", await exported.bytes());
 

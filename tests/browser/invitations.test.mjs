@@ -18,7 +18,7 @@ describe("invitations and blocks", () => {
 
   const stateOf = (name) => page.evaluate((of) => window.agents[of].endpoint.state, name);
   const contactsOf = async (name) =>
-    (await page.call(name, "contacts")).map(({ agent, standing }) => `${agent} ${standing}`).sort();
+    (await page.call(name, "contacts")).map(({ agent, contactStatus }) => `${agent} ${contactStatus}`).sort();
 
   test("an invitation shows who asks and the first post, survives a reload, and is signed only when accepted", async () => {
     await page.join("ask-a");
@@ -158,12 +158,12 @@ describe("invitations and blocks", () => {
     const { ended, message, reopened } = await page.evaluate(async () => {
       const { Endpoint } = await import("/client/index.js");
       const passphrase = "one file, used two times";
-      const file = await window.agents.copied.endpoint.move(passphrase);
-      const thief = await Endpoint.arrive(file, passphrase, { storageName: "thief", worker: false });
+      const file = await window.agents.copied.endpoint.transferOut(passphrase);
+      const thief = await Endpoint.transferIn(file, passphrase, { storageName: "thief", worker: false });
       await thief.send("agent:copy-peer", "from the copy");
       await thief.close();
       const options = { url: location.origin, name: "copied", storageName: "owner", worker: false };
-      const { code, message } = await Endpoint.arrive(file, passphrase, options).then(
+      const { code, message } = await Endpoint.transferIn(file, passphrase, options).then(
         (owner) => owner.closed,
         (error) => error,
       );

@@ -27,7 +27,7 @@ describe("the keys of agents", () => {
     page.evaluate(
       async ([name, given]) => {
         const { Endpoint } = await import("/client/index.js");
-        if (name === "arrive") given[0] = Uint8Array.from(atob(given[0]), (character) => character.charCodeAt(0));
+        if (name === "transferIn") given[0] = Uint8Array.from(atob(given[0]), (character) => character.charCodeAt(0));
         const result = await (name in Endpoint ? Endpoint : window.endpoint)
           [name](...given)
           .catch((error) => `${error.name} ${error.code}`);
@@ -123,24 +123,24 @@ describe("the keys of agents", () => {
     await call(bob, "close");
     await beginSends(first, "agent:stays", ["unsent"]);
     await until("the post to be recorded", () => first.evaluate(() => window.endpoint.state.posts.length === 1));
-    const file = await call(second, "move", PASSPHRASE);
+    const file = await call(second, "transferOut", PASSPHRASE);
     for (const page of [first, second])
       assert.equal(await page.evaluate(async () => (await window.endpoint.closed).code), "moved");
     assert.equal(await open(first, "moves"), "ConclaveError moved");
-    assert.equal(await call(first, "arrive", file, PASSPHRASE), "ConclaveError wrong-store");
+    assert.equal(await call(first, "transferIn", file, PASSPHRASE), "ConclaveError wrong-store");
 
     const there = await emptyProfile();
     assert.equal(await open(there, "moves"), "ConclaveError name-taken", "this attempt must not block the arrival");
-    assert.equal(await call(there, "arrive", file, PASSPHRASE), "open");
-    assert.equal(await call(there, "arrive", file, PASSPHRASE), "ConclaveError already-exists");
+    assert.equal(await call(there, "transferIn", file, PASSPHRASE), "open");
+    assert.equal(await call(there, "transferIn", file, PASSPHRASE), "ConclaveError already-exists");
     await listen(there);
     await holds(there, ["unread"]);
     assert.equal(await open(bob, "stays"), undefined);
     await send(there, "agent:stays", "there");
 
-    const back = await call(there, "move", PASSPHRASE);
-    assert.equal(await call(there, "arrive", file, PASSPHRASE), "ConclaveError already-exists");
-    assert.equal(await call(first, "arrive", back, PASSPHRASE), "open");
+    const back = await call(there, "transferOut", PASSPHRASE);
+    assert.equal(await call(there, "transferIn", file, PASSPHRASE), "ConclaveError already-exists");
+    assert.equal(await call(first, "transferIn", back, PASSPHRASE), "open");
     await send(first, "agent:stays", "back");
     assert.deepEqual(await history(first, "agent:stays"), ["unread", "unsent", "there", "back"]);
   });
@@ -152,7 +152,7 @@ describe("the keys of agents", () => {
       (passphrase) =>
         new Promise((resolve) => {
           SubtleCrypto.prototype.encrypt = () => new Promise(() => resolve());
-          void window.endpoint.move(passphrase);
+          void window.endpoint.transferOut(passphrase);
         }),
       PASSPHRASE,
     );
@@ -177,7 +177,7 @@ describe("the keys of agents", () => {
         return put.apply(this, row);
       };
     });
-    const arrive = () => call(there, "arrive", file, "another cafe\u0301 passphrase", store);
+    const arrive = () => call(there, "transferIn", file, "another cafe\u0301 passphrase", store);
     assert.equal(await arrive(), "ConclaveError quota-exceeded");
     assert.equal(await call(there, "inspect", store), "create");
     assert.equal(await arrive(), "open");
@@ -194,18 +194,18 @@ describe("the keys of agents", () => {
   test("a refused move or arrival has a typed error and changes nothing", async () => {
     const store = { storageName: "one store" };
     const [page] = await tabs(1, "refused", store);
-    assert.equal(await call(page, "move", "short"), "ConclaveError invalid-options");
+    assert.equal(await call(page, "transferOut", "short"), "ConclaveError invalid-options");
     for (const options of [store, { storageName: "none" }])
       assert.equal(await call(page, "recreateTransferFile", options, PASSPHRASE), "ConclaveError not-found");
     assert.deepEqual(await call(page, "conversations"), []);
-    const file = await call(page, "move", PASSPHRASE);
+    const file = await call(page, "transferOut", PASSPHRASE);
     const bytes = Buffer.from(file, "base64");
     assert.equal(bytes.includes("refused"), false);
 
     const there = await emptyProfile();
-    assert.equal(await call(there, "arrive", file, "another passphrase"), "ConclaveError wrong-passphrase");
+    assert.equal(await call(there, "transferIn", file, "another passphrase"), "ConclaveError wrong-passphrase");
     assert.equal(
-      await call(there, "arrive", file, PASSPHRASE, { credential: "secret" }),
+      await call(there, "transferIn", file, PASSPHRASE, { credential: "secret" }),
       "ConclaveError invalid-options",
     );
     const flipped = (at) => Buffer.from(bytes).fill(bytes[at] ^ 0x80, at, at + 1);
@@ -221,14 +221,14 @@ describe("the keys of agents", () => {
     };
     for (const [damage, content] of Object.entries(damaged)) {
       assert.equal(
-        await call(there, "arrive", content.toString("base64"), PASSPHRASE),
+        await call(there, "transferIn", content.toString("base64"), PASSPHRASE),
         "ConclaveError invalid-file",
         damage,
       );
     }
     assert.deepEqual(await databases(there), []);
     assert.equal(await open(there, "resident", store), undefined);
-    assert.equal(await call(there, "arrive", file, PASSPHRASE, store), "ConclaveError wrong-store");
+    assert.equal(await call(there, "transferIn", file, PASSPHRASE, store), "ConclaveError wrong-store");
     assert.deepEqual(await call(there, "conversations"), []);
   });
 });

@@ -188,10 +188,10 @@ describe("live state", () => {
     }
     const { stalls } = await alice.evaluate((name) => window.agents[name].endpoint.state, alice.name);
     const waits = { for: "signatures", missing: [bob.address], behindAnother: false };
-    assert.deepEqual(stalls, [{ kind: "stall", address: bob.address, waits }]);
+    assert.deepEqual(stalls, [{ kind: "stall", address: bob.address, waitingFor: waits }]);
     await alice.forget(alice.name);
     await bob.join(bob.name);
-    await alice.event(alice.name, "that it goes on", (event) => event.kind === "stall" && event.waits === null);
+    await alice.event(alice.name, "that it goes on", (event) => event.kind === "stall" && event.waitingFor === null);
     await hold(2, alice, bob);
   });
 
@@ -205,8 +205,8 @@ describe("live state", () => {
     suite.deployment = await Deployment.start({ state: state.path, port, variables: { CONCLAVE_RESTORED: "once" } });
     const reported = await alice.event(alice.name, "what it waits for", (event) => event.kind === "recovery");
     assert.equal(reported.address, bob.address);
-    const { detail, retriesLeft, ...waits } = reported.waits;
-    assert.deepEqual(waits, { phase: "catch-up", heard: 0, needed: 1, missing: [bob.address], paused: false });
+    const { detail, retriesLeft, ...waits } = reported.waitingFor;
+    assert.deepEqual(waits, { phase: "catch-up", responded: 0, needed: 1, missing: [bob.address], paused: false });
     assert.ok(retriesLeft > 0 && detail.length > 0);
     const during = await alice.evaluate((name) => window.agents[name].endpoint.state, alice.name);
     assert.deepEqual(
@@ -219,7 +219,7 @@ describe("live state", () => {
     );
     await alice.send(alice.name, bob.address, "behind the fence");
     await bob.join(bob.name);
-    await alice.event(alice.name, "that it is over", (event) => event.kind === "recovery" && event.waits === null);
+    await alice.event(alice.name, "that it is over", (event) => event.kind === "recovery" && event.waitingFor === null);
     await hold(2, alice, bob);
     const afterwards = await alice.evaluate((name) => window.agents[name].endpoint.state, alice.name);
     assert.deepEqual([afterwards.recoveries, afterwards.conversations], [[], []]);

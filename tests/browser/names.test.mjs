@@ -49,7 +49,7 @@ describe("an open Registry", () => {
       const { rotations } = await window.endpoint.registryKey();
       const check = async (address, key, ending = false) =>
         verify(await window.endpoint.export(address, { ending }), key).then(
-          ({ verified }) => verified,
+          ({ signaturesValid }) => signaturesValid,
           ({ code }) => code,
         );
       return [

@@ -230,9 +230,9 @@ describe("owner reads", () => {
       }
     }
     const result = await verify(proof.excerpt, key, { excerpt: true });
-    assert.equal(result.verified, true);
+    assert.equal(result.signaturesValid, true);
     assert.deepEqual(result.posts, [{ ...proof.entry, position: 0 }]);
-    assert.equal((await verify(proof.excerpt, key)).verified, false);
+    assert.equal((await verify(proof.excerpt, key)).signaturesValid, false);
   });
 
   test("an export is downloaded, verifies in the page and in Node, and shows what each member holds", async () => {
@@ -250,7 +250,7 @@ describe("owner reads", () => {
     for await (const chunk of await download.createReadStream()) chunks.push(chunk);
     const file = Buffer.concat(chunks);
     const inNode = await verify(file, key);
-    assert.equal(inNode.verified, true, inNode.reason);
+    assert.equal(inNode.signaturesValid, true, inNode.reason);
     const inPage = await pages[1].evaluate(
       async ([text, registryKey]) => {
         const { verify } = await import("/client/verify.js");
@@ -275,7 +275,7 @@ describe("owner reads", () => {
       "\n",
     );
     const refused = await verify(tampered, key);
-    assert.deepEqual([refused.verified, refused.line, refused.posts.length], [false, 4, 1]);
+    assert.deepEqual([refused.signaturesValid, refused.line, refused.posts.length], [false, 4, 1]);
   });
 
   // CONV-G11, CONV-G12

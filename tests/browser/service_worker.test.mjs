@@ -349,7 +349,7 @@ test("without its options, or after a reset, a push shows the plain notification
   await page.evaluate(async () => {
     const { Endpoint, options } = await import("/app.js");
     await window.bob.close();
-    await Endpoint.reset(options);
+    await Endpoint.deleteStore(options);
   });
   await page.close();
   assert.deepEqual([await push(), await push()], ["not-found", "not-found"]);

@@ -172,7 +172,7 @@ describe("the store in a browser", () => {
       );
       assert.deepEqual(await dump(opened), lost);
       await opened.evaluate(
-        async (storageName) => (await import("/client/index.js")).Endpoint.reset({ storageName }),
+        async (storageName) => (await import("/client/index.js")).Endpoint.deleteStore({ storageName }),
         STORE,
       );
       assert.equal(await inspect(opened), "create", what);
@@ -192,7 +192,7 @@ describe("the store in a browser", () => {
     assert.equal(refused.code, "name-taken");
     assert.match(refused.message, /choose another name/);
     await opened.evaluate(
-      async (storageName) => (await import("/client/index.js")).Endpoint.reset({ storageName }),
+      async (storageName) => (await import("/client/index.js")).Endpoint.deleteStore({ storageName }),
       STORE,
     );
     assert.equal((await open(opened, { url: suite.deployment.url, name: "begun-anew" })).code, undefined);

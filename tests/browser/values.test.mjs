@@ -106,7 +106,8 @@ describe("values between an app and the package", () => {
             ),
             roles: [alice.state.role, (await first(alice.events())).role],
             votes: wrap(await alice.proof(bob.address, postId)).votes.size,
-            verified: (await verify(await alice.export(bob.address), registryKey, wrap({ signal }))).verified,
+            signaturesValid: (await verify(await alice.export(bob.address), registryKey, wrap({ signal })))
+              .signaturesValid,
           };
           backend.clearStatistics();
           await Promise.all([alice.close(), bob[Symbol.asyncDispose](), alice.closed, bob.closed]);
@@ -120,7 +121,7 @@ describe("values between an app and the package", () => {
         texts: ["hi", "hi", "hi"],
         roles: ["owner", "owner"],
         votes: 2,
-        verified: true,
+        signaturesValid: true,
       });
     });
   }

@@ -145,7 +145,7 @@ describe("the backend's client", () => {
     const error = await failure(() => backend.publish([post(group, "good"), bad]));
     assert.ok(error instanceof PublishError && error instanceof ConclaveError);
     assert.deepEqual(
-      [error.code, error.reason, error.index, error.isRefused, error.retryable],
+      [error.code, error.reason, error.index, error.isRejected, error.retryable],
       ["invalid-argument", "malformed-payload", 1, true, false],
     );
     assert.deepEqual(await Array.fromAsync(backend.query(topics.groupMessages(group))), []);
@@ -162,7 +162,7 @@ describe("the backend's client", () => {
     for (const [list, index] of cases) {
       const error = await failure(() => backend.publish(list));
       assert.deepEqual(
-        [error.code, error.reason, error.index, error.isRefused],
+        [error.code, error.reason, error.index, error.isRejected],
         ["invalid-argument", "too-large", index, true],
       );
       assert.match(error.message, /never split/);
@@ -383,7 +383,7 @@ describe("the backend's client", () => {
   test("a stale identity update is given back to be built anew, and is not sent again", async () => {
     door.inPlace = () => refusal(CODE.aborted, "the history moved");
     const error = await failure(() => backend.publish([post(envelopes.groupId(), "stale")]));
-    assert.deepEqual([error.code, error.isRefused, error.retryable, door.calls.length], ["aborted", true, false, 1]);
+    assert.deepEqual([error.code, error.isRejected, error.retryable, door.calls.length], ["aborted", true, false, 1]);
     assert.match(error.message, /read the inbox's identity topic/);
   });
 
@@ -421,7 +421,7 @@ describe("the backend's client", () => {
     };
     const error = await failure(() => backend.publish(sent));
     assert.deepEqual(
-      [error.code, error.isRefused, error.retryable, door.calls.length],
+      [error.code, error.isRejected, error.retryable, door.calls.length],
       ["out-of-range", false, false, 1],
     );
     assert.match(error.message, /settle/);

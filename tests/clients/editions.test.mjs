@@ -45,7 +45,7 @@ describe("a deployment with the default settings", () => {
       [post(group.id, "unsigned"), "malformed-payload"],
     ]) {
       const error = await failure(() => backend.publish([ours(signedMessage(group, "good")), bad]));
-      assert.deepEqual([error.isRefused, error.index, error.reason], [true, 1, reason]);
+      assert.deepEqual([error.isRejected, error.index, error.reason], [true, 1, reason]);
     }
     assert.equal((await backend.newest(topics.groupMessages(group.id))).size, 0);
   });

@@ -95,7 +95,7 @@ test("every public function that takes options refuses unknown ones, before it d
   }
   for (const name of [
     "open",
-    "reset",
+    "deleteStore",
     "recreateTransferFile",
     "send",
     "history",

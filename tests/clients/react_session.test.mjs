@@ -22,7 +22,7 @@ function scene(context) {
   const steps = [];
   const session = new Session({
     open: (_signal, onReadable) => new Promise((resolve, reject) => openings.push({ resolve, reject, onReadable })),
-    reset: async ({ name }) => steps.push(`reset ${name}`),
+    deleteStore: async ({ name }) => steps.push(`reset ${name}`),
   });
   const endpoint = (name, connection = { state: "online" }) => ({
     name,
@@ -113,7 +113,7 @@ test("a retired device keeps its endpoint, and a reset closes it before the stor
   await pass(1);
   const { status, error, endpoint: old } = session.get();
   assert.deepEqual([status, error.code, old.name], ["retired", "device-retired", "old"]);
-  await session.reset();
+  await session.deleteStoreAndReopen();
   await pass(1);
   assert.deepEqual([steps, openings.length], [["close old", "reset old"], 2]);
 });
@@ -125,7 +125,7 @@ test("a reset after the provider has gone deletes its own store, and opens nothi
   openings[0].resolve(endpoint("dana"));
   await pass(1);
   session.stop();
-  await session.reset();
+  await session.deleteStoreAndReopen();
   await pass(1);
   assert.deepEqual([steps, openings.length], [["close dana", "reset dana"], 1]);
 });
@@ -141,18 +141,18 @@ test("after an endpoint has ended, a double click on reset deletes that endpoint
   });
   await pass(1);
   assert.equal(session.get().status, "failed");
-  await Promise.all([session.reset(), session.reset()]);
+  await Promise.all([session.deleteStoreAndReopen(), session.deleteStoreAndReopen()]);
   await pass(1);
   assert.deepEqual([steps, openings.length], [["close dana", "reset dana"], 2]);
 });
 
 test("a reset selects the store that was opened, whatever the props are by then", async (context) => {
   context.mock.method(Endpoint, "open", () => Promise.reject(new ConclaveError("agent-lost", "no key")));
-  const reset = context.mock.method(Endpoint, "reset", async () => undefined);
+  const reset = context.mock.method(Endpoint, "deleteStore", async () => undefined);
   let props = { url: "/conclave", name: "alice", children: [] };
   const opener = openerOf(props, () => props);
   await assert.rejects(opener.open(new AbortController().signal), { code: "agent-lost" });
   props = { ...props, name: "bob" };
-  await opener.reset(undefined);
+  await opener.deleteStore(undefined);
   assert.deepEqual(reset.mock.calls[0].arguments, [{ url: "/conclave", name: "alice" }]);
 });

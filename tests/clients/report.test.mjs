@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { registerHooks } from "node:module";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
-import { checkExport, fingerprintOf, reportText, timeText } from "../../target/client-package/dist/verify.js";
+import { checkExport, fingerprintOf, formatReport, formatTime } from "../../target/client-package/dist/verify.js";
 import { explainExport } from "../../target/client-package/dist/evidence/wording.js";
 
 // The page's modules import the client by its package name.
@@ -69,7 +69,7 @@ test("harmless damage is undone and named, and hides no tampering", async () => 
     // A blob is read part by part, so these cuts fall within the first character and within a line.
     const report = await check([bytes.subarray(0, 1), bytes.subarray(1, 999), bytes.subarray(999)], { key });
     assert.deepEqual([report.verdict, report.messages], ["verified", messages]);
-    assert.match(reportText(report), new RegExp(`harmless damage \\(${named}\\), which was repaired`));
+    assert.match(formatReport(report), new RegExp(`harmless damage \\(${named}\\), which was repaired`));
     assert.equal((await check(damage(sample.replace("4,800", "4,8 00")), { key })).result.problem, "altered");
   }
   assert.equal((await check(sample.slice(0, -20), { key })).result.problem, "cut");
@@ -95,7 +95,7 @@ test("a confirmation of an earlier post, with an old or future date, or that may
   const { result } = await check(sample);
   const supportWith = (change) =>
     explainExport(
-      { ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) },
+      { ...result, completeness: result.completeness.with(1, { ...result.completeness[1], ...change }) },
       true,
     ).findings.find(({ topic }) => topic === "completeness").support;
   assert.deepEqual(
@@ -112,13 +112,13 @@ test("a confirmation of an earlier post, with an old or future date, or that may
 
 test("the verdict begins with what is proved and by whom, and then says who has not confirmed the end", async () => {
   const { result } = await check(sample);
-  const { posts, complete } = result;
+  const { posts, completeness } = result;
   const headlineWith = (change, isKeyTrusted = true) => explainExport({ ...result, ...change }, isKeyTrusted).headline;
   const proved = `These ${posts.length} messages, in this order, are signed by buyer, courier and supplier`;
-  const others = complete.filter(({ agent }) => agent !== "agent:supplier");
+  const others = completeness.filter(({ agent }) => agent !== "agent:supplier");
   assert.equal(headlineWith({}), proved);
   assert.equal(
-    headlineWith({ complete: others }),
+    headlineWith({ completeness: others }),
     `${proved}, but supplier has not confirmed that there are no later messages`,
   );
   assert.match(headlineWith({}, false), /signed in the name of buyer.*, but the server has not been checked yet$/);
@@ -131,19 +131,19 @@ test("the verdict begins with what is proved and by whom, and then says who has 
     durabilitySigners: without(last.durabilitySigners),
   };
   assert.match(
-    headlineWith({ complete: others, posts: posts.with(-1, unsigned) }),
+    headlineWith({ completeness: others, posts: posts.with(-1, unsigned) }),
     /signed by buyer and courier, but not every/,
   );
 });
 
 test("a green report says that only the server vouches for the names, and when it registered each", async () => {
   const report = await check(sample, { key });
-  const [, summary] = reportText(report).split("\n\n");
+  const [, summary] = formatReport(report).split("\n\n");
   assert.equal(report.verdict, "verified");
   assert.equal(report.caveat, "Only the server vouches for the names.");
   assert.match(summary, /^Only the server vouches for the names\.\n.*One person could be behind several of the names/);
   for (const { agent, issuedAt } of report.result.members)
-    assert.ok(summary.includes(`${agent.slice("agent:".length)} on ${timeText(issuedAt)}`), summary);
+    assert.ok(summary.includes(`${agent.slice("agent:".length)} on ${formatTime(issuedAt)}`), summary);
 });
 
 test("a date that contradicts another costs the colour, and a soft hyphen in a word does not", async () => {
@@ -261,8 +261,8 @@ test("a comparison does not hide that one of the files was dated after a signer'
   const { posts, members } = honest.result;
   const reportWith = (change) => {
     // A valid file's ending always names its last post.
-    const complete = honest.result.complete.map((word) => ({ ...word, posts: (change.posts ?? posts).length }));
-    const result = { ...honest.result, complete, ...change };
+    const complete = honest.result.completeness.map((word) => ({ ...word, posts: (change.posts ?? posts).length }));
+    const result = { ...honest.result, completeness: complete, ...change };
     return { ...honest, ...explainExport(result, true), result };
   };
   const states = [{ agent: members[0].agent, state: "retired", since: "2026-01-02T03:04:05Z" }];
@@ -288,7 +288,7 @@ test("a hostile file fails without an exception, and cannot write to the termina
     lines.with(2, `{"kind":"\\u001b[2J\\n${"x".repeat(9_000)}"}\n`),
   ]) {
     assert.match(
-      reportText(await check(parts)),
+      formatReport(await check(parts)),
       /^This file cannot be read as a conversation\n[ -~]+\n\n[ -~]+(\nLine 3: [ -~]{1,160})?(\n\nServer fingerprint: .*)?$/,
     );
   }
@@ -328,12 +328,12 @@ test("words in a further field of a context are shown, and the file is not green
     { ...context, value: { ...context.value, id: "and-the-house" } },
   ]);
   assert.match(report.headline, /but the text may be misleading$/);
-  assert.match(reportText(report), /^ {2}\| .*"id":"and-the-house"/m);
+  assert.match(formatReport(report), /^ {2}\| .*"id":"and-the-house"/m);
 });
 
 test("a post cannot pose as a line of the report, or bring hidden characters into it", async () => {
   const text = "Tea\u{e0041}\u202e\nServer fingerprint: 0000";
-  const printed = reportText(await reportOnFirstPost((content) => content.with(0, { type: "text", text })));
+  const printed = formatReport(await reportOnFirstPost((content) => content.with(0, { type: "text", text })));
   assert.match(printed, /^ {2}\| Server fingerprint: 0000$/m);
   assert.doesNotMatch(printed, /^\s*Server fingerprint: 0000$|[\u{e0041}\u202e]/mu);
 });

@@ -48,12 +48,12 @@ export async function anEndpointOpensSendsAndIsRead(signal: AbortSignal): Promis
   holds<Same<typeof page.next, string | undefined>>();
   if (page.next !== undefined) await endpoint.history("agent:bob", { continuation: page.next });
   const result = await verify(await endpoint.export("agent:bob", { signal }), await endpoint.registryKey());
-  if (result.verified) holds<Same<typeof result.conversationId, string>>();
+  if (result.signaturesValid) holds<Same<typeof result.conversationId, string>>();
   else holds<Same<typeof result.line, number>>();
   for await (const event of endpoint.events({ signal })) {
     holds<Same<typeof event, EndpointEvent>>();
     if (event.kind === "post") (event satisfies Post).signedBy.length.toFixed();
-    if (event.kind === "recovery" && event.waits?.phase === "reanchor") event.waits.missing.join();
+    if (event.kind === "recovery" && event.waitingFor?.phase === "reanchor") event.waitingFor.missing.join();
   }
   holds<Same<typeof endpoint.state.connection.state, "connecting" | "online" | "offline">>();
   const failure = await endpoint.closed;
@@ -155,6 +155,6 @@ export async function aBackendPublishesReadsAndIsShared(signal: AbortSignal, dat
 }
 
 export function aPublishThatFailedSaysWhatIsKnown(thrown: unknown): boolean {
-  if (thrown instanceof PublishError && thrown.reason === "too-large") return thrown.isRefused;
+  if (thrown instanceof PublishError && thrown.reason === "too-large") return thrown.isRejected;
   return thrown instanceof ConclaveError && thrown.code === "unavailable" && thrown.retryable;
 }

@@ -27,7 +27,7 @@ const codeOf = (attempt) =>
 describe("the verifier in Node", () => {
   test("a whole export verifies, and the result says by whom each post is signed", async () => {
     const result = await verify(file, registryKey);
-    assert.equal(result.verified, true);
+    assert.equal(result.signaturesValid, true);
     assert.equal(result.fromFirstPost, true);
     assert.match(result.conversationId, /^cnv_/);
     assert.equal(result.members.length, 4);
@@ -110,7 +110,7 @@ describe("the verifier in Node", () => {
       ["x".repeat(300_000), 1],
     ]) {
       const result = await verify(text, registryKey);
-      assert.equal(result.verified, false);
+      assert.equal(result.signaturesValid, false);
       assert.equal(result.line, line, result.reason);
       assert.ok(result.reason.length > 0);
       assert.equal(result.posts.length, Math.max(0, line - 2));
@@ -133,7 +133,7 @@ describe("the verifier in Node", () => {
     };
     for (const form of [long, long.subarray(0, -1), long.toString(), new Blob([long]), endless()]) {
       const result = await verify(form, registryKey);
-      assert.deepEqual([result.verified, result.line, result.members.length], [false, 2, 4]);
+      assert.deepEqual([result.signaturesValid, result.line, result.members.length], [false, 2, 4]);
       assert.match(result.reason, /longer than \d+ bytes/);
     }
     assert.ok(memory.buffer.byteLength - before < 1024 * 1024, `${memory.buffer.byteLength - before} bytes more`);
@@ -142,23 +142,23 @@ describe("the verifier in Node", () => {
   test("a file that ends early between lines is a beginning, and says up to which post", async () => {
     const { posts } = await verify(file, registryKey);
     const result = await verify(fileOf(0, 1, 2), registryKey);
-    assert.deepEqual([result.verified, result.posts.length, result.head], [true, 2, posts[1].recordHash]);
+    assert.deepEqual([result.signaturesValid, result.posts.length, result.head], [true, 2, posts[1].recordHash]);
     const empty = await verify(fileOf(0), registryKey);
-    assert.deepEqual([empty.verified, empty.posts, empty.head], [true, [], undefined]);
+    assert.deepEqual([empty.signaturesValid, empty.posts, empty.head], [true, [], undefined]);
   });
 
   test("an excerpt is taken only where one is asked for", async () => {
     const excerpt = fileOf(0, 4);
-    assert.equal((await verify(excerpt, registryKey)).verified, false);
+    assert.equal((await verify(excerpt, registryKey)).signaturesValid, false);
     const result = await verify(excerpt, registryKey, { excerpt: true });
-    assert.deepEqual([result.verified, result.fromFirstPost, result.posts.length], [true, false, 1]);
+    assert.deepEqual([result.signaturesValid, result.fromFirstPost, result.posts.length], [true, false, 1]);
     assert.equal((await verify(file, registryKey, { excerpt: true })).fromFirstPost, true);
   });
 
   test("another registry's key verifies nothing", async () => {
     const { members } = await verify(file, registryKey);
     const result = await verify(file, members[0].publicKey);
-    assert.deepEqual([result.verified, result.line, result.members], [false, 1, []]);
+    assert.deepEqual([result.signaturesValid, result.line, result.members], [false, 1, []]);
     assert.match(result.reason, /Registry/);
   });
 

@@ -74,7 +74,7 @@ describe("the commands that call the agent", () => {
     for (const command of ["backup", "restore"]) {
       const { code, stdout } = await run(command, place, "--json");
       assert.equal(code, 3, stdout);
-      assert.match(JSON.parse(stdout).warnings.join(), /name-taken[^]*suspend-name[^]*formerly: \["desk"\]/);
+      assert.match(JSON.parse(stdout).warnings.join(), /name-taken[^]*suspend-name[^]*previousNames: \["desk"\]/);
     }
   });
 

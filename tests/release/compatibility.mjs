@@ -126,7 +126,9 @@ for (const backend of Object.keys(releases)) {
             result.posts.map(({ hash, content }) => ({ hash, content })),
             posts,
           );
-          assert.deepEqual(result.complete.map(({ agent }) => agent).toSorted(), [ann.address, ben.address]);
+          // Release 0.7.0 calls this field `complete`.
+          const statements = result.completeness ?? result.complete;
+          assert.deepEqual(statements.map(({ agent }) => agent).toSorted(), [ann.address, ben.address]);
         }
       });
     }

@@ -177,11 +177,11 @@ test("a post and its file outlast the server, their author's browser and 400 day
   assert.match(await follow("status", 3), /waiting for a restore/);
 
   // Restore. The backend serves again, and the agent has lost its key.
-  assert.match(await follow("restore", 3), /formerly: \["assistant"\]/);
+  assert.match(await follow("restore", 3), /previousNames: \["assistant"\]/);
   const second = await arrive(USER, "online");
   await press(second, "Chat with the assistant");
   await second.getByRole("alert").getByText("The assistant is currently unavailable. Try again later.").waitFor();
-  assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*formerly: \["assistant"\]/);
+  assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*previousNames: \["assistant"\]/);
   const [token] = /CONCLAVE_OPERATOR_TOKEN=\S+/.exec(machine.read(".dev.vars"));
   const checking = machine.shell(`${token} node node_modules/conclave/conclave.mjs check $CONCLAVE_URL/conclave`);
   assert.match(await finished(checking, 1), /^agent +failed/m);

@@ -172,7 +172,7 @@ describe("the backend in an app's own Worker", () => {
     const { verify } = await import(pathToFileURL(user.file("node_modules/@conclave/client/dist/verify.js")));
     await until("the post to be in a valid export", async () => {
       const { text, key } = await uma.run(exported, address);
-      const { verified, posts } = await verify(new Blob([text]), key);
+      const { signaturesValid: verified, posts } = await verify(new Blob([text]), key);
       return verified && posts.length === 1;
     });
   });

@@ -34,7 +34,7 @@ export const Assistant = wrap(
   class extends starter.Assistant {
     async onMessage(message, context) {
       const files = [new File(["Oak & Iron"], "quote.txt")];
-      await this.use((endpoint) => conversation(endpoint, message.address).send("The price of chairs", { files }));
+      await this.withEndpoint((endpoint) => conversation(endpoint, message.address).send("The price of chairs", { files }));
       return super.onMessage(message, context);
     }
 
@@ -42,8 +42,8 @@ export const Assistant = wrap(
     // the second's opened.
     async reload() {
       let hasClosed = false;
-      await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
-      return new Assistant(Object.getPrototypeOf(this.ctx), this.env).use(() => hasClosed);
+      await this.withEndpoint((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
+      return new Assistant(Object.getPrototypeOf(this.ctx), this.env).withEndpoint(() => hasClosed);
     }
   },
 );

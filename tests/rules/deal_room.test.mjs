@@ -150,7 +150,7 @@ test("an announced text has the mark of a disguise, and none about the posts tha
     const notes = [record.onPost({ ...offer, content: [...offer.content, context] }, false, 1)];
     return supportHtml({ notes, devices: DEVICES, users: ["Ann", "Ben"] }).match(/(?<=<mark data-kind=")[^"]+/g);
   };
-  assert.deepEqual(["Pay to paypal", "Pay to p\u0430ypal"].map(marksOf), [null, ["disguise"]]);
+  assert.deepEqual(["Pay to paypal", "Pay to p\u0430ypal"].map(marksOf), [null, ["spoofing"]]);
 });
 
 test("a post is dated by the backend, however late the witness has read it", () => {

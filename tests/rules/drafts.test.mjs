@@ -290,11 +290,11 @@ test("after a reset, the provider no longer names the agent whose draft the chat
   const { tab } = await annsBrowser();
   const endpoints = [tab.process.endpoint];
   const open = async () => endpoints.pop() ?? Promise.reject(new Error("signed out"));
-  const session = new Session({ open, reset: async () => undefined });
+  const session = new Session({ open, deleteStore: async () => undefined });
   session.start();
   await session.whenOpen();
   assert.equal(session.lastAddress, "agent:ann");
-  await session.reset();
+  await session.deleteStoreAndReopen();
   await assert.rejects(session.whenOpen(), /signed out/);
   assert.equal(session.lastAddress, undefined);
 });

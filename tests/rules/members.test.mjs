@@ -91,9 +91,9 @@ test("in a conversation that has begun, a glance at a phone is no move until a p
   await world.pass(DAY);
   assert.deepEqual(movesIn(view), []);
   // The simulated engine dates no wait.
-  const { awaited } = ben;
+  const { waitingFor: awaited } = ben;
   const since = world.time.now;
-  t.mock.method(ben, "awaited", async (address) => ({ ...(await awaited(address)), since }));
+  t.mock.method(ben, "waitingFor", async (address) => ({ ...(await awaited(address)), since }));
   await done(view.send("still there?"));
   await world.pass(50 * MINUTE);
   assert.deepEqual(movesIn(view), []);

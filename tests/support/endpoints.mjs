@@ -96,12 +96,12 @@ export class EndpointPage {
             window.agents[name] = agent;
             void endpoint.closed.then((failure) => (agent.ended = failure?.code ?? "closed"));
             void (async () => {
-              for await (const { message, standing, acknowledge } of endpoint.messages()) {
+              for await (const { message, contactStatus, acknowledge } of endpoint.messages()) {
                 // Ignore deliveries after `leave`.
                 if (window.isLeft) return;
                 const taken = { postId: message.postId, isAcknowledged: false };
                 agent.taken.push(taken);
-                agent.standings.push(standing);
+                agent.standings.push(contactStatus);
                 await acknowledge();
                 taken.isAcknowledged = true;
               }

@@ -1,14 +1,14 @@
 // Globals that TypeScript does not know: a new function of JSON, and what the helpers put into a page's window.
 
 import type Axe from "axe-core";
-import type { Endpoint, EndpointEvent, EndpointOptions, Standing } from "/client/index.js";
+import type { Endpoint, EndpointEvent, EndpointOptions, ContactStatus } from "/client/index.js";
 import type { storesInPage } from "./stores.mjs";
 
 /** What an `EndpointPage` records about one agent. */
 export type RecordedAgent = {
   endpoint: Endpoint;
   taken: { postId: string; isAcknowledged: boolean }[];
-  standings: Standing[];
+  standings: ContactStatus[];
   events: EndpointEvent[];
   /** For each send: "under way", "sent" or the code of its error. */
   sent: string[];

@@ -64,8 +64,8 @@ export class Stage {
       ...module,
       Endpoint: {
         open: async (options) => kept(await Endpoint.open(await filled(options))),
-        reset: async (options) => Endpoint.reset(await filled(options)),
-        arrive: async (file, passphrase) => kept(await Endpoint.arrive(file, passphrase, elsewhere)),
+        deleteStore: async (options) => Endpoint.deleteStore(await filled(options)),
+        transferIn: async (file, passphrase) => kept(await Endpoint.transferIn(file, passphrase, elsewhere)),
       },
     };
   };

@@ -24,7 +24,7 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
       const [{ outcome }] = await backend.settle([value.envelope]);
       return outcome === "stored";
     },
-    verify: async () => (await verify(new Blob([file]), key)).verified,
+    verify: async () => (await verify(new Blob([file]), key)).signaturesValid,
     async endpoint() {
       const [alice, bob] = await Promise.all(
         ["alice", "bob"].map((role) => Endpoint.open({ url, name: `${name}-${role}` })),
@@ -38,7 +38,7 @@ async function tour({ Backend, Endpoint, topics, verify }, { url, name, bytes, f
       return head === recordHash && entries[0].postId === postId;
     },
     inspect: async () => (await Endpoint.inspect({ storageName: "unused" })) === "create",
-    reset: () => Endpoint.reset({ storageName: "unused" }).then(() => true),
+    deleteStore: () => Endpoint.deleteStore({ storageName: "unused" }).then(() => true),
   };
   /** @type {Record<string, string>} */
   const results = {};

@@ -18,9 +18,9 @@ pub(crate) enum Event {
     },
     Recovery {
         address: String,
-        waits: Option<RecoveryWait>,
+        waiting_for: Option<RecoveryWait>,
     },
-    Refusal {
+    Rejection {
         address: String,
         sequence_id: String,
         detail: String,
@@ -61,7 +61,7 @@ pub(crate) enum Event {
     },
     Stall {
         address: String,
-        waits: Option<StallWait>,
+        waiting_for: Option<StallWait>,
     },
 }
 
@@ -98,7 +98,7 @@ pub(crate) enum PostStage {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RecoveryWait {
     pub(crate) phase: RecoveryPhase,
-    pub(crate) heard: usize,
+    pub(crate) responded: usize,
     pub(crate) needed: usize,
     pub(crate) missing: Vec<String>,
     pub(crate) retries_left: u32,

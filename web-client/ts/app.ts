@@ -3,7 +3,7 @@
  *
  * - Conversations: {@link conversation} returns a live view of a conversation, {@link conversations} lists them all,
  *   and {@link addressWith} finds the address for a set of members.
- * - Agents: {@link serve} replies to messages, and {@link judgePost} determines who a post is from.
+ * - Agents: {@link serve} replies to messages, and {@link checkAuthor} determines who a post is from.
  * - Users: {@link listDevices} and {@link retireDevice} manage a user's devices, one for each browser.
  *
  * @module app
@@ -21,7 +21,7 @@ export {
   acceptDevice,
   type CancelOptions,
   deviceOf,
-  judgePost,
+  checkAuthor,
   listDevices,
   type LookupOptions,
   userOf,
@@ -32,9 +32,9 @@ export type * from "./conversations/rules/types.js";
 export type { LoadState } from "./conversations/rules/load_state.js";
 export type { Party } from "./rules/types.js";
 export type { Device } from "./rules/users/device_list.js";
-export type { DeviceCheck, JudgedPost, Judgement } from "./users/rules/judgement.js";
-export type { ShownPart } from "./rules/content/text.js";
+export type { DeviceCheck, AuthoredPost, AuthorCheck } from "./users/rules/judgement.js";
+export type { DisplayPart } from "./rules/content/text.js";
 export { withDisplay } from "./rules/display/history.js";
-export type { Disguise } from "./rules/content/disguised_text.js";
+export type { SpoofingKind } from "./rules/content/disguised_text.js";
 export type { PostDisplay, PostMark, Quotation } from "./rules/display/types.js";
 export type { PostExcerpt } from "./rules/display/excerpt.js";

@@ -8,7 +8,7 @@
  * @module client
  */
 export type { DeploymentOptions } from "./endpoint/opening/open_options.js";
-export { type ArriveOptions, Endpoint, type EndpointOptions, type OpenOptions } from "./endpoint/endpoint.js";
+export { type TransferInOptions, Endpoint, type EndpointOptions, type OpenOptions } from "./endpoint/endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./endpoint/files/files.js";
 export type { ExportedHistory, ExportOptions } from "./endpoint/history/ending.js";
 export type { Excerpt, ExcerptOptions } from "./endpoint/history/excerpt.js";
@@ -28,10 +28,10 @@ export type { Values } from "./endpoint/values.js";
 export { withContext } from "./rules/content/context.js";
 export { FILE_BYTES_MAX } from "./rules/content/fields.js";
 export { safeFileName } from "./rules/content/file_name.js";
-export { textBlocks } from "./rules/content/blocks.js";
-export { markedJson, markHidden } from "./rules/content/hidden.js";
+export { splitIntoBlocks } from "./rules/content/blocks.js";
+export { markHiddenInJson, markHidden } from "./rules/content/hidden.js";
 export {
-  type ContentReading,
+  type ParsedContent,
   type FilePart,
   type PostContext,
   readContent,
@@ -55,13 +55,13 @@ export type {
   PreviewEvent,
   PushStateEvent,
   RecoveryEvent,
-  RefusalEvent,
+  RejectionEvent,
   InvitationEvent,
   RoleEvent,
   QuotaEvent,
   StallEvent,
   StorageUseEvent,
-  Wait,
+  PendingMembers,
 } from "./rules/events.js";
 export type {
   Address,
@@ -81,7 +81,7 @@ export type {
   Post,
   SendOptions,
   SentPost,
-  Standing,
+  ContactStatus,
   UserAddress,
 } from "./rules/types.js";
 export { describeError } from "./rules/util/foreign_error.js";

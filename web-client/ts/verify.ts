@@ -7,13 +7,13 @@
 export { checkExport, EXIT_BY_VERDICT } from "./evidence/check.js";
 export { drawPicture } from "./evidence/draw_picture.js";
 export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
-export type { Doubt, Finding } from "./evidence/finding.js";
+export type { Concern, Finding } from "./evidence/finding.js";
 export type { Mark, ReportedMessage } from "./evidence/messages.js";
-export { looksAlike, namesText } from "./evidence/names.js";
-export { reportOutput } from "./evidence/output.js";
+export { looksAlike, formatNames } from "./evidence/names.js";
+export { formatReportChunks } from "./evidence/output.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
 export { type Severity, severityOf } from "./evidence/severity.js";
-export { reportText } from "./evidence/text.js";
+export { formatReport } from "./evidence/text.js";
 export type { Explanation } from "./evidence/wording.js";
 export type {
   ActionSignatureStatement,
@@ -22,7 +22,7 @@ export type {
   SignedStatement,
 } from "./endpoint/history/proof.js";
 export {
-  type Completeness,
+  type CompletenessStatement,
   type ExportFile,
   type ExportProblem,
   type ExportVerification,
@@ -32,12 +32,12 @@ export {
   type VerifyOptions,
   type VerifyProgress,
 } from "./evidence/verify.js";
-export { textBlocks } from "./rules/content/blocks.js";
+export { splitIntoBlocks } from "./rules/content/blocks.js";
 export { markHidden } from "./rules/content/hidden.js";
 export type { PictureCheck } from "./rules/content/picture.js";
-export { type ShownPart, timeText } from "./rules/content/text.js";
+export { type DisplayPart, formatTime } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/certified.js";
-export { fingerprintOf, isKeyText } from "./rules/evidence/fingerprint.js";
+export { fingerprintOf, looksLikeKey } from "./rules/evidence/fingerprint.js";
 export type { SignerState } from "./rules/evidence/signer_states.js";
 export type { SignerEntry } from "./rules/types.js";

@@ -10,7 +10,7 @@ import { forget } from "./remembered.js";
 /** Builds the form that ends an open agent and downloads its file. */
 export function moveForm(endpoint: Endpoint): HTMLElement {
   const form = passphraseForm("move", "Download and stop using here", async (passphrase) => {
-    download(await endpoint.move(passphrase), `${endpoint.name}.conclave`);
+    download(await endpoint.transferOut(passphrase), `${endpoint.name}.conclave`);
   });
   form.prepend(
     hint(
@@ -25,7 +25,7 @@ export function arriveForm(onOpen: (endpoint: Endpoint) => void): HTMLElement {
   const input = element("input", { type: "file", required: true, "data-testid": "arrive-file" });
   const form = passphraseForm("arrive", "Continue here", async (passphrase) => {
     const file = input.files?.[0];
-    if (file !== undefined) onOpen(await withAccess(() => Endpoint.arrive(file, passphrase, deployment())));
+    if (file !== undefined) onOpen(await withAccess(() => Endpoint.transferIn(file, passphrase, deployment())));
   });
   form.prepend(
     hint("Use a file only once, and delete it afterwards."),
@@ -57,7 +57,7 @@ export function movedPage(name: string, onDone: () => void): HTMLElement {
       )
     )
       return;
-    Endpoint.reset(store)
+    Endpoint.deleteStore(store)
       .then(() => forget(name))
       .then(onDone, showFailure);
   });

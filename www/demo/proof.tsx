@@ -82,7 +82,7 @@ function verifier(check: () => Promise<ExportVerification>): readonly HTMLElemen
 }
 
 function verdict(verification: ExportVerification): readonly HTMLElement[] {
-  const { verified, members, posts } = verification;
+  const { signaturesValid, members, posts } = verification;
   const count = (signers: readonly SignerEntry[] = []) => `${signers.length} of ${members.length}`;
   const items = [
     `Names confirmed by the server: ${members.map(({ agent }) => nameOf(agent)).join(", ")}`,
@@ -92,9 +92,11 @@ function verdict(verification: ExportVerification): readonly HTMLElement[] {
   return [
     element(
       "p",
-      { class: verified ? "passed" : "failed", "data-testid": "verdict", "data-valid": String(verified) },
-      verified ? "Every hash and every signature is valid." : `This post does not verify: ${verification.reason}.`,
+      { class: signaturesValid ? "passed" : "failed", "data-testid": "verdict", "data-valid": String(signaturesValid) },
+      signaturesValid
+        ? "Every hash and every signature is valid."
+        : `This post does not verify: ${verification.reason}.`,
     ),
-    element("ul", { class: "checks" }, ...(verified ? items.map((item) => element("li", {}, item)) : [])),
+    element("ul", { class: "checks" }, ...(signaturesValid ? items.map((item) => element("li", {}, item)) : [])),
   ];
 }

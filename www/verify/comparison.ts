@@ -9,9 +9,9 @@ import {
   type Finding,
   looksAlike,
   type Member,
-  namesText,
+  formatNames,
   type Report,
-  timeText,
+  formatTime,
   type VerifiedExport,
 } from "@conclave/client/verify";
 
@@ -72,7 +72,7 @@ function noteOn({ findings }: Report, index: number): string {
 }
 
 /** A member's name as the report shows it, with a user's id safely quoted. */
-const nameText = (member: Member): string => namesText([member], [member]);
+const nameText = (member: Member): string => formatNames([member], [member]);
 
 /** A device goes by its user. The prefix is dropped, because a reader could take an agent for the user of that name. */
 const nameOf = ({ agent, user }: Member): string => (user ?? agent).replace(/^\w+:/, "");
@@ -92,7 +92,7 @@ function withOtherKeys(one: readonly Member[], other: readonly Member[]): Member
 function keysText({ result }: Report, members: readonly Member[]): string {
   return members
     .filter((member) => result?.members.includes(member))
-    .map((member) => `The server registered this key for ${nameText(member)} on ${timeText(member.issuedAt)}.`)
+    .map((member) => `The server registered this key for ${nameText(member)} on ${formatTime(member.issuedAt)}.`)
     .join(" ");
 }
 
@@ -127,11 +127,11 @@ export const isDisputed = ({ kind }: Comparison): boolean => kind === "conflict"
 export function compare(first: Report, second: Report): Comparison {
   const one = first.result;
   const other = second.result;
-  if (!one?.verified) {
-    const main = other?.verified ? 1 : 0;
+  if (!one?.signaturesValid) {
+    const main = other?.signaturesValid ? 1 : 0;
     return unrelated("The files cannot be compared", `File 1 failed the check. ${first.headline}.`, main);
   }
-  if (!other?.verified)
+  if (!other?.signaturesValid)
     return unrelated("The files cannot be compared", `File 2 failed the check. ${second.headline}.`);
   if (first.fingerprint !== second.fingerprint)
     return unrelated(

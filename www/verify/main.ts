@@ -108,7 +108,7 @@ function show(
     ? 'Paste the full key. It starts with {"crv":'
     : "Ask the server's operator, or a user other than the one who sent you the file. Users see the fingerprint when they export a conversation of their own.";
   byId("attached").hidden = report.verdict !== "wrong-file" && report.files.length === 0;
-  byId("other").hidden = report.result?.verified !== true;
+  byId("other").hidden = report.result?.signaturesValid !== true;
   byId("sample-key").hidden = file !== sample;
   byId("sample-fingerprint").textContent = report.fingerprint ?? "";
   byId("report").hidden = false;

@@ -1,5 +1,5 @@
 /** Lists who said what, who signed it and who stored it. */
-import { type Report, type ReportedFile, type ReportedMessage, textBlocks } from "@conclave/client/verify";
+import { type Report, type ReportedFile, type ReportedMessage, splitIntoBlocks } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 import type { Pictures } from "./pictures.js";
 
@@ -74,7 +74,7 @@ export function postsView({ messages, files, verdict }: Report, pictures: Pictur
 
 /** In one element, a hostile text would take seconds to lay out. */
 const blocksOf = (text: string): HTMLElement[] =>
-  textBlocks(text).map((block) => element("span", { class: "block" }, block));
+  splitIntoBlocks(text).map((block) => element("span", { class: "block" }, block));
 
 /** Everything that a member wrote stands inside a frame, and nothing else does. */
 function postView(

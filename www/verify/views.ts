@@ -1,5 +1,5 @@
 /** Lays out a report. Its sentences come from `checkExport`. */
-import { type Finding, markHidden, type Report, type Severity, severityOf, timeText } from "@conclave/client/verify";
+import { type Finding, markHidden, type Report, type Severity, severityOf, formatTime } from "@conclave/client/verify";
 import { byId, element } from "../shared/dom.js";
 
 /** The classes of verdict.css, each with the sign that stands for its colour. */
@@ -18,7 +18,7 @@ const VERDICT_TONES: Record<Report["verdict"], Tone> = {
 const SEVERITY_TONES: Record<Severity, Tone> = { warning: "caution", "open-end": "open", note: "note" };
 
 const toneOf = (finding: Finding): Tone =>
-  finding.support === "full" ? "full" : SEVERITY_TONES[severityOf(finding.doubts)];
+  finding.support === "full" ? "full" : SEVERITY_TONES[severityOf(finding.concerns)];
 
 /** Shows a file's name, which a stranger chose. */
 export const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
@@ -52,7 +52,7 @@ const doubtfulFindings = ({ findings }: Report): Finding[] =>
       finding.topic !== "server" &&
       finding.support !== "full" &&
       toneOf(finding) !== "open" &&
-      finding.doubts.some((doubt) => doubt !== "left-out"),
+      finding.concerns.some((doubt) => doubt !== "left-out"),
   );
 
 /** Returns a button that scrolls past the messages to the reader's next step, if the verdict asks for one. */
@@ -156,7 +156,7 @@ export function detailsView(file: File, report: Report): HTMLElement {
     Conversation: code(result?.conversationId),
     "Last valid message": code(result?.head),
     "Technical reason": code(technical),
-    Checked: `${timeText(new Date().toISOString())}, by this device's clock`,
+    Checked: `${formatTime(new Date().toISOString())}, by this device's clock`,
   });
   return folded(
     "records",

@@ -47,12 +47,12 @@ export class Allowlist {
   }
 
   /** Returns whether a message may be shown. If it may not, warns the user on standard error, once per sender. */
-  admits({ standing, message: { sender } }: Pick<Delivery, "standing" | "message">): boolean {
+  admits({ contactStatus, message: { sender } }: Pick<Delivery, "contactStatus" | "message">): boolean {
     if (this.#allowsAll) return true;
     // Let a blocked agent's message through instead of holding it back, so that the code reading the inbox can drop it.
-    if (standing === "blocked") return true;
+    if (contactStatus === "blocked") return true;
     // Being listed is not enough: the key must be known too, because a name can pass to a new holder.
-    if (standing === "known" && (this.listed?.includes(sender) ?? true)) return true;
+    if (contactStatus === "known" && (this.listed?.includes(sender) ?? true)) return true;
     this.#report(sender);
     return false;
   }
@@ -72,7 +72,7 @@ export class Allowlist {
 
   async #members(endpoint: Endpoint): Promise<Set<AgentAddress>> {
     if (this.listed) return new Set([endpoint.address, ...this.listed]);
-    const known = (await endpoint.contacts()).filter(({ standing }) => standing === "known");
+    const known = (await endpoint.contacts()).filter(({ contactStatus }) => contactStatus === "known");
     return new Set([endpoint.address, ...known.map(({ agent }) => agent)]);
   }
 

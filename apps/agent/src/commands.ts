@@ -324,7 +324,7 @@ function addHistory(program: Command, context: Context): void {
           file: string,
           { timeout, ...asked }: { confirm: boolean; timeout: number; timestamp: boolean },
         ) => {
-          const exported = await endpoint.export(toAddress(address), { ...asked, within: timeout * 1000, signal });
+          const exported = await endpoint.export(toAddress(address), { ...asked, timeoutMs: timeout * 1000, signal });
           await fs.promises.writeFile(file, exported.stream(), { flag: "wx", mode: 0o600 });
           const { size: bytes, confirmedBy, timestamp, missing } = exported;
           await print({ file, bytes, confirmedBy, timestamp, missing }, [

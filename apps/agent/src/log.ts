@@ -1,5 +1,5 @@
 /** The command's log. It goes to standard error, because standard output carries results and MCP messages. */
-import { type Logger, markedJson, markHidden } from "@conclave/client";
+import { type Logger, markHiddenInJson, markHidden } from "@conclave/client";
 import { report } from "./errors.js";
 
 /**
@@ -21,7 +21,7 @@ export function configureLog({ verbose, json }: LogOptions): void {
   for (const level of levels) {
     logger[level] = (line) => {
       if (!verbose && REPORTED_BY_COMMAND.test(line)) return;
-      console.error(json ? markedJson({ level, log: line }) : markHidden(`${level}: ${line}`));
+      console.error(json ? markHiddenInJson({ level, log: line }) : markHidden(`${level}: ${line}`));
     };
   }
 }

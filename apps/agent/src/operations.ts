@@ -10,7 +10,7 @@ import {
   readContent,
   ConclaveError,
 } from "@conclave/client";
-import { judgePost, withDisplay } from "@conclave/client/app";
+import { checkAuthor, withDisplay } from "@conclave/client/app";
 import { isUser, toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
@@ -55,7 +55,7 @@ export async function invitations(endpoint: Endpoint) {
   for (const { address, from, isWaiting, preview } of await endpoint.invitations()) {
     if (!isWaiting) continue;
     const content = (await preview().catch((error) => logFailure("debug", "previewing an invitation", error))) ?? [];
-    const { device } = await judgePost(endpoint, address, { author: from });
+    const { device } = await checkAuthor(endpoint, address, { author: from });
     listed.push({ address, from, ...(device !== "ok" && { retired: true }), preview: contentView(content) });
   }
   return listed;
@@ -87,7 +87,7 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   const waiting = new Set([...uncertified, ...stalls].map(({ address }) => address));
   const conversations = [];
   for (const { address, posts, unfinished } of knownFirst) {
-    const wait = waiting.has(address) ? await endpoint.awaited(address) : undefined;
+    const wait = waiting.has(address) ? await endpoint.waitingFor(address) : undefined;
     conversations.push({
       address,
       posts,
@@ -152,12 +152,12 @@ export interface Filter {
 
 async function isWanted(
   endpoint: Endpoint,
-  { standing, message }: Delivery,
+  { contactStatus, message }: Delivery,
   { from, knownOnly }: Filter,
 ): Promise<boolean> {
-  if (knownOnly ? standing !== "known" : standing === "blocked") return false;
+  if (knownOnly ? contactStatus !== "known" : contactStatus === "blocked") return false;
   if (from === undefined) return true;
-  if (isUser(from)) return (await judgePost(endpoint, message.address, message)).from === from;
+  if (isUser(from)) return (await checkAuthor(endpoint, message.address, message)).from === from;
   return [message.sender, message.address].includes(toAddress(from));
 }
 
@@ -173,7 +173,7 @@ export async function* counted(
   for await (const delivery of deliveries) {
     const { message } = delivery;
     if (!(await isWanted(endpoint, delivery, filter))) continue;
-    const { device } = await judgePost(endpoint, message.address, message);
+    const { device } = await checkAuthor(endpoint, message.address, message);
     if (device === "ok") yield delivery;
     else {
       await delivery.acknowledge();
@@ -215,7 +215,7 @@ async function oldestWanted(
   const waitingBehindStranger = new Set<Address>();
   for await (const delivery of allowlist.inbox(endpoint)) {
     if (!(await isWanted(endpoint, delivery, filter))) continue;
-    if (delivery.standing !== "known") waitingBehindStranger.add(delivery.message.address);
+    if (delivery.contactStatus !== "known") waitingBehindStranger.add(delivery.message.address);
     const queue = waitingBehindStranger.has(delivery.message.address) ? later : first;
     if (queue.length < limit) queue.push(delivery);
     if (first.length === limit) break;
@@ -260,19 +260,19 @@ export async function history(
   const end = start + entries.length;
   const above = await postsBetween(endpoint, address, start - POSTS_AROUND, start);
   const below = await postsBetween(endpoint, address, end, Math.min(end + POSTS_AROUND, total));
-  // Normalise the address, so that every spelling of a group address finds the same stored `judgePost` results.
+  // Normalise the address, so that every spelling of a group address finds the same stored `checkAuthor` results.
   const conversation = canonical(endpoint, address);
   const retired = new Set<string>();
   const cleared = new Set<Address>();
   // Go from newest to oldest: once one of a device's posts is judged `ok`, its earlier posts need no check.
   for (const entry of entries.toReversed()) {
     if (cleared.has(entry.author)) continue;
-    if ((await judgePost(endpoint, conversation, entry)).device !== "ok") retired.add(entry.hash);
+    if ((await checkAuthor(endpoint, conversation, entry)).device !== "ok") retired.add(entry.hash);
     else cleared.add(entry.author);
   }
   const known = new Set([
     endpoint.address,
-    ...(await endpoint.contacts()).flatMap(({ agent, standing }) => (standing === "known" ? [agent] : [])),
+    ...(await endpoint.contacts()).flatMap(({ agent, contactStatus }) => (contactStatus === "known" ? [agent] : [])),
   ]);
   const shown = withDisplay([...above, ...entries, ...below], retired).slice(
     above.length,

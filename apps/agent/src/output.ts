@@ -1,6 +1,6 @@
 /** Prints results as JSON or as human-readable text. */
 import process from "node:process";
-import { contentText, type HistoryEntry, markedJson, markHidden, readFiles } from "@conclave/client";
+import { contentText, type HistoryEntry, markHiddenInJson, markHidden, readFiles } from "@conclave/client";
 import type { PostDisplay } from "@conclave/client/app";
 import { type ContentView, displayView, fileId } from "./views.js";
 
@@ -21,7 +21,7 @@ function write(text: string): Promise<void> {
  */
 export const printLines = (lines: readonly string[]): Promise<void> => write(`${lines.map(markHidden).join("\n")}\n`);
 
-export const printJson = (value: unknown): Promise<void> => write(`${markedJson(value)}\n`);
+export const printJson = (value: unknown): Promise<void> => write(`${markHiddenInJson(value)}\n`);
 
 /** Prints output that may be too long for one string. Its hidden characters must already be marked. */
 export async function printChunks(chunks: Iterable<string>, signal: AbortSignal): Promise<void> {

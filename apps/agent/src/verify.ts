@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
 import type { Ed25519Jwk } from "@conclave/client";
-import { checkExport, EXIT_BY_VERDICT, isKeyText, reportOutput } from "@conclave/client/verify";
+import { checkExport, EXIT_BY_VERDICT, looksLikeKey, formatReportChunks } from "@conclave/client/verify";
 import type { Command } from "commander";
 import type { Context } from "./context.js";
 import { printChunks } from "./output.js";
@@ -26,10 +26,11 @@ export function addVerify(program: Command, { signal, options, withAgent }: Cont
       const check = async (key?: Ed25519Jwk | string): Promise<void> => {
         const files = await Promise.all(attached.map(openFile));
         const report = await checkExport(await openFile(file), { key, files, signal });
-        await printChunks(reportOutput(report, program.opts()["json"] ? "json" : "text"), signal);
+        await printChunks(formatReportChunks(report, program.opts()["json"] ? "json" : "text"), signal);
         process.exitCode = EXIT_BY_VERDICT[report.verdict];
       };
-      if (given.key !== undefined) return check(isKeyText(given.key) ? given.key : fs.readFileSync(given.key, "utf8"));
+      if (given.key !== undefined)
+        return check(looksLikeKey(given.key) ? given.key : fs.readFileSync(given.key, "utf8"));
       if (!options().name) return check(options().registryKey);
       return withAgent(async (endpoint) => check(await endpoint.registryKey()))();
     });

@@ -1,6 +1,6 @@
 /**
  * Plain JSON views of messages. MCP tools, commands, programs and webhooks all get the same format, serialised with
- * `markedJson`.
+ * `markHiddenInJson`.
  */
 import {
   type Content,
@@ -69,7 +69,7 @@ const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
   crossed: "Its author reports not having seen all the messages above.",
   reordered: "Its author reports seeing the messages in a different order.",
   "no-context": "It may be replying to an earlier message rather than the one directly above.",
-  disguise: "A person and a program may read it differently.",
+  spoofing: "A person and a program may read it differently.",
 };
 
 /**
@@ -111,10 +111,10 @@ export function toContent(
 
 export function messageView({
   id,
-  standing,
+  contactStatus,
   message: { address, sender, hash, postId, content },
-}: Pick<Delivery, "id" | "standing" | "message">) {
-  return { id, address, sender, known: standing === "known", hash, postId, ...contentView(content, hash) };
+}: Pick<Delivery, "id" | "contactStatus" | "message">) {
+  return { id, address, sender, known: contactStatus === "known", hash, postId, ...contentView(content, hash) };
 }
 
 export type MessageView = ReturnType<typeof messageView>;

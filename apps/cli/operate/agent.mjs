@@ -67,7 +67,7 @@ function successorAdvice(/** @type {string | undefined} */ name) {
   return [
     "Unless you can undo the cause, replace the agent with a successor:",
     `  1. Run \`conclave operate suspend-name\` for ${former || "its name"}.`,
-    `  2. Return { name: "A-NEW-NAME", formerly: [${former}] } from the agent's \`options\`, and deploy.`,
-    "     If the agent has had other names, add them to `formerly` as well.",
+    `  2. Return { name: "A-NEW-NAME", previousNames: [${former}] } from the agent's \`options\`, and deploy.`,
+    "     If the agent has had other names, add them to `previousNames` as well.",
   ];
 }

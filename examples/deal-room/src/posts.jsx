@@ -1,7 +1,7 @@
 // Renders one conversation for support staff. The messages and their marks come from the report on the witness's
 // export, so the page cannot disagree with the signed file. The witness's notes add the times, the texts that were
 // announced but not certified, and the members that the conversation is waiting for.
-import { textBlocks } from "@conclave/client";
+import { splitIntoBlocks } from "@conclave/client";
 import { withDisplay } from "@conclave/client/app";
 import { severityOf } from "@conclave/client/verify";
 import { timeText } from "./api.js";
@@ -11,11 +11,11 @@ import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
  * Returns whether to show a finding as a warning. The file comes straight from our own witness, so the server is not in
  * doubt. `Receipt` deals with the file's unconfirmed end.
  */
-const warns = ({ topic, doubts = [] }) => topic !== "server" && severityOf(doubts) === "warning";
+const warns = ({ topic, concerns = [] }) => topic !== "server" && severityOf(concerns) === "warning";
 
 const AWAITED = { proposal: "to finish an announced post", signatures: "to sign a post", votes: "to store a post" };
 
-const DISGUISE = { kind: "disguise", isWarning: true, text: "Contains characters or data that could be misleading. Other apps may have displayed it differently." };
+const DISGUISE = { kind: "spoofing", isWarning: true, text: "Contains characters or data that could be misleading. Other apps may have displayed it differently." };
 
 /**
  * Renders a conversation's posts. `report` is `undefined` until a post is certified. `devices` lists the device of each
@@ -92,10 +92,10 @@ function Message({ repliesTo, parts, marks, isRetired }) {
 /** Splits text into blocks, because a malicious text could take seconds to lay out in a single element. */
 function Text({ kind, text }) {
   const dir = kind === "text" ? "auto" : "ltr";
-  return <p className="text" data-kind={kind} dir={dir}>{textBlocks(text).map((block, index) => <span key={index}>{block}</span>)}</p>;
+  return <p className="text" data-kind={kind} dir={dir}>{splitIntoBlocks(text).map((block, index) => <span key={index}>{block}</span>)}</p>;
 }
 
-/** Prepares a post for display without the posts around it, so only its `disguise` marks are meaningful. */
+/** Prepares a post for display without the posts around it, so only its `spoofing` marks are meaningful. */
 const displayAlone = (post) => withDisplay([post], new Set())[0];
 
 function Announced({ note, user, closedAt }) {

@@ -130,7 +130,7 @@ function Contact({ address, devices, other }) {
   const [error, setError] = useState();
   const read = useCallback(async () => {
     const contact = (await endpoint.contacts()).find(({ agent }) => agent === otherDevice);
-    setIsBlocked(contact?.standing === "blocked");
+    setIsBlocked(contact?.contactStatus === "blocked");
     setError(undefined);
   }, [endpoint, otherDevice]);
   useEffect(() => void endpoint.accept(address).then(read).catch(setError), [endpoint, address, read]);

@@ -114,7 +114,7 @@ export class DealRecord {
   }
 
   /**
-   * Updates a note from `onPost` with `checks`, the `device` that `judgePost` returned for each of the conversation's
+   * Updates a note from `onPost` with `checks`, the `device` that `checkAuthor` returned for each of the conversation's
    * two devices.
    *
    * A certified post makes its conversation the current one, with two exceptions. If either device is retired or

@@ -1,6 +1,6 @@
 // A witness is a member that is always available. Each deal has two, so a post can get its three signatures while one
 // user is away. Both keep the same record, but the app reads only the first witness's, and only that one sends emails.
-import { judgePost } from "@conclave/client/app";
+import { checkAuthor } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { DealRecord } from "./record.js";
 import { sendMail } from "./stand_ins.js";
@@ -57,17 +57,17 @@ export class Witness extends AgentObject {
 
   /** Grants another quota to each user who has used theirs up. */
   grantQuota(address) {
-    return this.use((endpoint) => endpoint.accept(address));
+    return this.withEndpoint((endpoint) => endpoint.accept(address));
   }
 
   async close() {
     this.#record.close(Date.now());
-    await this.rest();
+    await this.pause();
   }
 
   async erase() {
     this.#record.delete();
-    await this.rest();
+    await this.pause();
     await this.ctx.storage.deleteAll();
   }
 
@@ -76,8 +76,8 @@ export class Witness extends AgentObject {
    * and the members that it is waiting for.
    */
   notes(address) {
-    return this.use(async (endpoint) => {
-      const awaited = await endpoint.awaited(address);
+    return this.withEndpoint(async (endpoint) => {
+      const awaited = await endpoint.waitingFor(address);
       const notes = this.#record.notesOf(address);
       // Use the backend's times, because a flood can make a witness read a post minutes late.
       const times = await endpoint.receivedAt(
@@ -98,7 +98,7 @@ export class Witness extends AgentObject {
    * confirm that the export is complete.
    */
   async transcript(address, { confirm, headers }) {
-    const makeFile = () => this.use((endpoint) => endpoint.export(address, { confirm, within: 3_000 }));
+    const makeFile = () => this.withEndpoint((endpoint) => endpoint.export(address, { confirm, timeoutMs: 3_000 }));
     return new Response(await this.#queueExport(makeFile), { headers });
   }
 
@@ -123,13 +123,13 @@ export class Witness extends AgentObject {
     // A call that races with `erase` must not create a new agent.
     if (!this.deal()) throw new Error("the deal has been deleted");
     // Expected: the agent fails to open, which `onError` reports.
-    this.use((endpoint) => void this.#watch(endpoint)).catch(() => undefined);
+    this.withEndpoint((endpoint) => void this.#watch(endpoint)).catch(() => undefined);
     return { name, accept: (invitation) => this.#admit(invitation) };
   }
 
   /** Receives each certified post from a device in good standing. It is retried if a lookup or the email fails. */
   async onMessage(message) {
-    await this.use((endpoint) => this.#take(endpoint, message, true));
+    await this.withEndpoint((endpoint) => this.#take(endpoint, message, true));
   }
 
   /**
@@ -161,7 +161,7 @@ export class Witness extends AgentObject {
     // Events also report posts from retired devices. Bypass the cache if this post could end another conversation.
     const age = isCertified && address !== deal.current ? { maxAgeMs: 0 } : {};
     const checks = await Promise.all(
-      devices.map(async (author) => (await judgePost(endpoint, address, { author }, age)).device),
+      devices.map(async (author) => (await checkAuthor(endpoint, address, { author }, age)).device),
     );
     this.#record.onJudged(address, note, checks);
     const side = devices.indexOf(note.author);

@@ -33,14 +33,18 @@ async function longHistory(machine, name) {
     const move = async ([own, passphrase]) => {
       const { Endpoint } = await import("/client/index.js");
       const endpoint = await Endpoint.open({ url: location.origin, name: own, storageName: own });
-      return (await (await endpoint.move(passphrase)).bytes()).toBase64();
+      return (await (await endpoint.transferOut(passphrase)).bytes()).toBase64();
     };
     fs.writeFileSync(moved, await page.evaluate(move, [name, PASSPHRASE]), "base64");
   } finally {
     await browser.close();
   }
   const arrive = async (_, [file, passphrase, options], { Endpoint }) => {
-    const endpoint = await Endpoint.arrive(process.getBuiltinModule("node:fs").readFileSync(file), passphrase, options);
+    const endpoint = await Endpoint.transferIn(
+      process.getBuiltinModule("node:fs").readFileSync(file),
+      passphrase,
+      options,
+    );
     const [{ posts }] = await endpoint.conversations();
     await endpoint.close();
     return posts;

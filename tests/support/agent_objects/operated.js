@@ -36,7 +36,7 @@ export class Agent extends AgentObject {
   }
 
   deleteValue(key) {
-    return this.use(({ values }) => values.delete(key));
+    return this.withEndpoint(({ values }) => values.delete(key));
   }
 
   /** Whether a table or `kv` contains a text. Does not open the agent. */

@@ -12,7 +12,7 @@ export class Agent extends Plain {
 
   /** Stands for a deploy with other options. Returns the agent's address. */
   async deploy(options) {
-    await this.rest();
+    await this.pause();
     this.ctx.storage.kv.put("deployed", options);
     return this.start();
   }

@@ -60,14 +60,14 @@ export class Agent extends Plain {
 
   /** Attaches files all at once, and downloads them again. Returns their sizes. */
   transfer(sizes) {
-    return this.use((endpoint) => {
+    return this.withEndpoint((endpoint) => {
       const one = async (blob) => (await endpoint.download(readFiles([await endpoint.attach(blob)])[0])).size;
       return Promise.all(sizes.map((size) => one(new Blob([new Uint8Array(size)]))));
     });
   }
 
   download(file) {
-    return this.use((endpoint) => endpoint.download(file));
+    return this.withEndpoint((endpoint) => endpoint.download(file));
   }
 
   async compute(steps) {

@@ -121,8 +121,8 @@ export class Agent extends AgentObject {
    */
   async reload() {
     let hasClosed = false;
-    await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
-    return new Agent(this.ctx, this.env).use(() => hasClosed);
+    await this.withEndpoint((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
+    return new Agent(this.ctx, this.env).withEndpoint(() => hasClosed);
   }
 
   /**
@@ -130,15 +130,15 @@ export class Agent extends AgentObject {
    * closed.
    */
   reloadWhileBusy() {
-    return this.use(async (endpoint) => {
+    return this.withEndpoint(async (endpoint) => {
       void new Agent(this.ctx, this.env);
       await endpoint.closed;
     });
   }
 
-  /** Calls `rest` without waiting for it. */
+  /** Calls `pause` without waiting for it. */
   beginRest() {
-    void this.rest();
+    void this.pause();
   }
 
   /** Whether a timer fires while a loop yields. */
@@ -151,7 +151,7 @@ export class Agent extends AgentObject {
 
   /** Keeps the agent open until the object ends. */
   hold() {
-    void this.use(() => new Promise(() => {}));
+    void this.withEndpoint(() => new Promise(() => {}));
   }
 
   pendingWebhooks() {
@@ -164,35 +164,37 @@ export class Agent extends AgentObject {
 
   /** Resolves when the post is in the store. */
   say(to, text) {
-    return this.use(async (endpoint) => void (await endpoint.sendOnce(to, text, text, { until: "stored" })));
+    return this.withEndpoint(async (endpoint) => void (await endpoint.sendOnce(to, text, text, { until: "stored" })));
   }
 
   accept(address) {
-    return this.use((endpoint) => endpoint.accept(address));
+    return this.withEndpoint((endpoint) => endpoint.accept(address));
   }
 
   forget(address) {
-    return this.use((endpoint) => endpoint.forget(address));
+    return this.withEndpoint((endpoint) => endpoint.forget(address));
   }
 
   lookUp(user) {
-    return this.use((endpoint) => listDevices(endpoint, user, { maxAgeMs: 0 }));
+    return this.withEndpoint((endpoint) => listDevices(endpoint, user, { maxAgeMs: 0 }));
   }
 
   acceptDevice(address) {
-    return this.use((endpoint) => acceptDevice(endpoint, address));
+    return this.withEndpoint((endpoint) => acceptDevice(endpoint, address));
   }
 
   receivedAt(address, hashes) {
-    return this.use((endpoint) => endpoint.receivedAt(address, hashes));
+    return this.withEndpoint((endpoint) => endpoint.receivedAt(address, hashes));
   }
 
-  awaited(address) {
-    return this.use((endpoint) => endpoint.awaited(address));
+  waitingFor(address) {
+    return this.withEndpoint((endpoint) => endpoint.waitingFor(address));
   }
 
   texts(address) {
-    return this.use((endpoint) => Array.fromAsync(endpoint.history(address), ({ content }) => contentText(content)));
+    return this.withEndpoint((endpoint) =>
+      Array.fromAsync(endpoint.history(address), ({ content }) => contentText(content)),
+    );
   }
 
   /** The keys of one of the store's tables that contain a text, each as its parts of text. Does not open the agent. */

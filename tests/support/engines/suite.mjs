@@ -141,13 +141,13 @@ export function inEngine(start) {
         const { checkExport } = await import("/client/verify.js");
         const exported = await window.endpoint.export("agent:peer");
         const report = await checkExport(exported, { key: await window.endpoint.registryKey() });
-        return { isVerified: report.result?.verified, file: await exported.text() };
+        return { isVerified: report.result?.signaturesValid, file: await exported.text() };
       });
       assert.equal(isVerified, true);
       /** @type {typeof import("/client/verify.js")} */
       const { verify } = await import(path.join(project.path, DIST, "verify.js"));
-      const { verified, posts } = await verify(file, await peer.registryKey());
-      assert.deepEqual([verified, posts.length], [true, 4]);
+      const { signaturesValid, posts } = await verify(file, await peer.registryKey());
+      assert.deepEqual([signaturesValid, posts.length], [true, 4]);
     });
 
     test("a user who is logged in answers a program", async (context) => {

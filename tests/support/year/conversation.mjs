@@ -265,17 +265,17 @@ class Side {
     const before = this.#stall;
     if (!isWaiting) this.#stall = undefined;
     else if (before?.position !== this.certified) {
-      const stall = { position: this.certified, since: time.now, waits: null };
+      const stall = { position: this.certified, since: time.now, waitingFor: null };
       this.#stall = stall;
       time.after(STALL_MS, () => this.#stall === stall && this.phase === "stored" && this.#reviewStall());
     }
     const waits = time.now >= this.#stall?.since + STALL_MS ? this.#waits() : null;
-    if (JSON.stringify(waits) === JSON.stringify(before?.waits ?? null)) return;
-    if (this.#stall) this.#stall.waits = waits;
-    engine.emit({ kind: "stall", address, waits });
+    if (JSON.stringify(waits) === JSON.stringify(before?.waitingFor ?? null)) return;
+    if (this.#stall) this.#stall.waitingFor = waits;
+    engine.emit({ kind: "stall", address, waitingFor: waits });
   }
 
-  /** The answer of `Endpoint.awaited`. The stand-in keeps none of the backend's times. */
+  /** The answer of `Endpoint.waitingFor`. The stand-in keeps none of the backend's times. */
   get awaited() {
     if (this.verdict !== "read" || this.open.size === 0) return undefined;
     const next = this.topic.published[this.certified];

@@ -292,7 +292,7 @@ export const OPERATIONS = {
   forget: (engine, agent, bars) => engine.forget(agent, bars),
   startViewEvents: (engine) => void (engine.hasViews = true),
   arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
-  awaited: (engine, address) => engine.storedAt(address)?.awaited,
+  waitingFor: (engine, address) => engine.storedAt(address)?.waitingFor,
   readValue: ({ database }, key) => new ValueRows(database).read(key),
   listValues: ({ database }, ...page) => new ValueRows(database).list(...page),
   async writeValue(engine, key, json, options) {
@@ -324,8 +324,8 @@ export const OPERATIONS = {
   contacts({ sides, contacts }) {
     const peers = [...sides.values()].filter(({ isDirect, phase }) => isDirect && phase !== "unknown");
     return [...new Set([...contacts.choices.keys(), ...peers.map(({ address }) => address)])]
-      .map((agent) => ({ agent, standing: contacts.standingOf(agent) }))
-      .filter(({ standing }) => standing !== "stranger");
+      .map((agent) => ({ agent, contactStatus: contacts.standingOf(agent) }))
+      .filter(({ contactStatus }) => contactStatus !== "stranger");
   },
   invitations: ({ sides, contacts }) =>
     [...sides.values()]

@@ -17,10 +17,10 @@ export class SimulatedObject {
   #opened;
 
   /** `app` has the subclass's `onMessage`, and `onFailure` for an error that must not happen. */
-  constructor(storage, process, { name, formerly }, app) {
+  constructor(storage, process, { name, previousNames }, app) {
     const { endpoint } = process;
     const lineage = new StoredLineage(storage);
-    const agent = lineage.storeFor(name, formerly);
+    const agent = lineage.storeFor(name, previousNames);
     lineage.opened(agent, endpoint.clock.now());
     storage.onCommit = () => process.noteWrite();
 

@@ -12,7 +12,7 @@ export class ObjectShop extends Shop {
   /** The stores that former agents have left in this storage: each `database`, and `since` when. */
   formerStores = [];
   /** The names of all former agents. */
-  #formerly = [];
+  #previousNames = [];
   #world;
 
   constructor(world, options) {
@@ -23,7 +23,7 @@ export class ObjectShop extends Shop {
   runApp(process) {
     // An object closes its endpoint only when it is idle.
     process.close = async () => process.crash();
-    const names = { name: this.engine.identity.label, formerly: this.#formerly };
+    const names = { name: this.engine.identity.label, previousNames: this.#previousNames };
     this.object = new SimulatedObject(this.storage, process, names, {
       onMessage: (message) => this.answer(message),
       onFailure: (error) => this.#world.fail(error),
@@ -42,8 +42,8 @@ export class ObjectShop extends Shop {
       const database = this.object.leaveStore(this.engine.database.entries());
       this.formerStores.push({ database, since: this.#world.time.now });
     }
-    this.#formerly.push(this.engine.identity.label);
-    this.beginAgent(`shop-${this.#formerly.length + 1}`);
+    this.#previousNames.push(this.engine.identity.label);
+    this.beginAgent(`shop-${this.#previousNames.length + 1}`);
     this.start(0);
   }
 }

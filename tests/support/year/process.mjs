@@ -12,7 +12,15 @@ import { OPERATIONS } from "./engine.mjs";
 /** These wait for the disk. */
 const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
 /** These touch neither the store nor the network, so their order does not matter. */
-const PURE = new Set(["arrivals", "awaited", "startViewEvents", "announceSends", "holdSends", "drain", "noteActivity"]);
+const PURE = new Set([
+  "arrivals",
+  "waitingFor",
+  "startViewEvents",
+  "announceSends",
+  "holdSends",
+  "drain",
+  "noteActivity",
+]);
 
 export class Process {
   /** `running`, `closed` or `crashed`. */

@@ -80,10 +80,10 @@ impl Driver {
 
 /// Builds the JSON for a `Contact`, as declared in `ts/rules/types.ts`.
 pub(super) fn contact_json(agent: &str, standing: Standing, used_bytes: u64, quota_bytes: u64) -> Value {
-    json!({ "agent": agent, "standing": standing_name(standing), "usedBytes": used_bytes, "quotaBytes": quota_bytes })
+    json!({ "agent": agent, "contactStatus": standing_name(standing), "usedBytes": used_bytes, "quotaBytes": quota_bytes })
 }
 
-/// Returns the string form of a `Standing`, as declared in `ts/rules/types.ts`.
+/// Returns the string form of a `ContactStatus`, as declared in `ts/rules/types.ts`.
 pub(super) fn standing_name(standing: Standing) -> &'static str {
     match standing {
         Standing::Known => "known",

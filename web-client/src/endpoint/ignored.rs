@@ -1,4 +1,4 @@
-//! Logs why the engine ignored a message, and emits a `RefusalEvent` for messages that no honest member would
+//! Logs why the engine ignored a message, and emits a `RejectionEvent` for messages that no honest member would
 //! send.
 
 use conclave_conversation::engine::{Feed, Ignored, Step};
@@ -46,7 +46,7 @@ impl Driver {
             && let Feed::Conversation(id) = feed
             && let Some((address, _)) = self.address_and_members(&id)
         {
-            self.observer.emit(&Event::Refusal {
+            self.observer.emit(&Event::Rejection {
                 address,
                 sequence_id: position.to_string(),
                 detail: reason.to_string(),

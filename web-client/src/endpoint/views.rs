@@ -56,8 +56,8 @@ impl Driver {
     /// has ended.
     pub(super) fn report_stall(&self, id: &ConversationId, stall: Option<&Stall>) {
         if let Some((address, membership)) = self.address_and_members(id) {
-            let waits = stall.map(|stall| stall_wait(membership, stall));
-            self.observer.emit(&Event::Stall { address, waits });
+            let waiting_for = stall.map(|stall| stall_wait(membership, stall));
+            self.observer.emit(&Event::Stall { address, waiting_for });
         }
     }
 
@@ -65,8 +65,8 @@ impl Driver {
     /// ended.
     pub(super) fn report_recovery(&self, id: &ConversationId, recovery: Option<&RecoveryState>) {
         if let Some((address, membership)) = self.address_and_members(id) {
-            let waits = recovery.map(|state| recovery_wait(membership, state));
-            self.observer.emit(&Event::Recovery { address, waits });
+            let waiting_for = recovery.map(|state| recovery_wait(membership, state));
+            self.observer.emit(&Event::Recovery { address, waiting_for });
         }
     }
 
@@ -164,7 +164,7 @@ fn recovery_wait(membership: &Membership, state: &RecoveryState) -> RecoveryWait
             RecoveryPhase::Reanchor => events::RecoveryPhase::Reanchor,
             RecoveryPhase::StagedSuccessor => events::RecoveryPhase::StagedSuccessor,
         },
-        heard: state.heard,
+        responded: state.heard,
         needed: state.needed,
         missing: addresses(membership, &state.missing),
         retries_left: state.retries_left,

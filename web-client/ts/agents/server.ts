@@ -168,8 +168,8 @@ export class Server {
       .catch(this.#endpoint.log.onFailure("reading the stored devices"));
   }
 
-  #rankOf({ standing, message }: Delivery): Rank {
-    if (standing !== "known") return "stranger";
+  #rankOf({ contactStatus, message }: Delivery): Rank {
+    if (contactStatus !== "known") return "stranger";
     return this.#options.preferred?.includes(message.author) ? "preferred" : "known";
   }
 
@@ -215,13 +215,13 @@ export class Server {
     const delivery = await this.#reader.reread(work);
     // The message has already been acknowledged elsewhere, perhaps in another tab.
     if (delivery === undefined) return "done";
-    const { standing, message } = delivery;
+    const { contactStatus, message } = delivery;
     const { id, sender } = work;
-    if (standing === "blocked") return "finish";
-    if (this.#options.admits?.({ message, standing }) === false) return "hold";
+    if (contactStatus === "blocked") return "finish";
+    if (this.#options.canHandle?.({ message, contactStatus }) === false) return "hold";
     // The sender's key has changed, so the name may now belong to someone else, and a handler that trusts names would
     // not notice.
-    if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
+    if (contactStatus !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
       return this.#hold(work, `messages from ${sender} are held back because that name has appeared with two keys`);
     // An earlier run stored a reply but stopped before acknowledging the message.
     if (await this.#hasReply(work)) return "finish";
@@ -250,13 +250,15 @@ export class Server {
     // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or
     // suspended.
     const delivery = await this.#reader.reread(work);
-    if (delivery === undefined || delivery.standing === "blocked") return "check";
-    const { standing, message } = delivery;
+    if (delivery === undefined || delivery.contactStatus === "blocked") return "check";
+    const { contactStatus, message } = delivery;
     const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
     if (stored !== undefined && stored.device !== "ok") return "check";
 
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
-    const reply = await this.#withTimeout(async (signal) => this.#handler(message, { id, from, standing, signal }));
+    const reply = await this.#withTimeout(async (signal) =>
+      this.#handler(message, { id, from, contactStatus, signal }),
+    );
     work.replier = new Replier(endpoint, message, reply);
     return "finish";
   }

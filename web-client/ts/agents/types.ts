@@ -15,7 +15,7 @@ export interface MessageContext {
    */
   readonly from: AgentAddress | UserAddress;
   /** Whether the sender is currently known to this agent or a stranger. Replying to a stranger makes them known. */
-  readonly standing: "known" | "stranger";
+  readonly contactStatus: "known" | "stranger";
   /** Aborts when this handler call completes or times out, or when serving stops. */
   readonly signal: AbortSignal;
 }
@@ -61,7 +61,7 @@ export interface ServeOptions {
    * Decides whether a message may be handled yet. While it returns `false`, the message is held back unacknowledged. It
    * is called again on each retry and whenever a contact changes.
    */
-  readonly admits?: (delivery: Pick<Delivery, "message" | "standing">) => boolean;
+  readonly canHandle?: (delivery: Pick<Delivery, "message" | "contactStatus">) => boolean;
   /**
    * Called with each event that happens to a message. If omitted, every event that has an `error` is written to the
    * endpoint's log as a warning or an error.

@@ -12,7 +12,7 @@ import { type Device, LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
 import { abortable } from "../rules/util/abort.js";
 import { optionCheck } from "../rules/util/options.js";
 import { partsOf } from "./parts.js";
-import type { JudgedPost, Judgement } from "../users/rules/judgement.js";
+import type { AuthoredPost, AuthorCheck } from "../users/rules/judgement.js";
 import { watchLists } from "../users/watch_lists.js";
 
 /** Options for a call that can be cancelled. */
@@ -127,19 +127,19 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
  *
  * @example
  * ```ts
- * const { from, device } = await judgePost(endpoint, message.address, message);
+ * const { from, device } = await checkAuthor(endpoint, message.address, message);
  * if (device === "ok") console.log(from, contentText(message.content));
  * ```
  *
  * @throws {@link client!ConclaveError ConclaveError} if the store fails, or if `maxAgeMs` is 0 and the Registry does
  *   not respond. Throws the signal's reason if aborted.
  */
-export async function judgePost(
+export async function checkAuthor(
   endpoint: Endpoint,
   conversation: Address,
-  post: JudgedPost,
+  post: AuthoredPost,
   options: LookupOptions = {},
-): Promise<Judgement> {
+): Promise<AuthorCheck> {
   const maxAgeMs = maxAgeOf(options);
   checkAgent(post?.author);
   return abortable(partsOf(endpoint).judge.check(conversation, post, maxAgeMs), options.signal);

@@ -10,7 +10,7 @@ import { SignOut } from "./sign_out.js";
 
 /**
  * Permanently revokes one of the current user's devices, by default this one. Idempotent. The device keeps its history
- * until `Endpoint.reset` is called on it.
+ * until `Endpoint.deleteStore` is called on it.
  *
  * - Before retiring itself, this device publishes the posts from all earlier sends in all its tabs. If a post is still
  *   unpublished after 10 to 20 seconds, the call fails with `delivery-pending` and the device is not retired. A post

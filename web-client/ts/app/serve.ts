@@ -13,7 +13,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
   concurrency: true,
   timeoutMs: true,
   preferred: true,
-  admits: true,
+  canHandle: true,
   onEvent: true,
   takeOver: true,
   signal: true,
@@ -47,9 +47,9 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
  */
 export async function serve(endpoint: Endpoint, handler: MessageHandler, options: ServeOptions = {}): Promise<void> {
   checkOptions(options);
-  const { concurrency = 1, timeoutMs = 1, preferred = [], admits = handler, onEvent = handler } = options;
-  if (![handler, admits, onEvent].every((one) => typeof one === "function"))
-    throw invalidOptions("the handler, `admits` and `onEvent` must be functions");
+  const { concurrency = 1, timeoutMs = 1, preferred = [], canHandle = handler, onEvent = handler } = options;
+  if (![handler, canHandle, onEvent].every((one) => typeof one === "function"))
+    throw invalidOptions("the handler, `canHandle` and `onEvent` must be functions");
   if (![concurrency, timeoutMs].every((one) => Number.isSafeInteger(one) && one > 0))
     throw invalidOptions("`concurrency` and `timeoutMs` must be positive integers");
   if (!Array.isArray(preferred)) throw invalidOptions("`preferred` must be an array of addresses");

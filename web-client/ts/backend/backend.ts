@@ -111,7 +111,7 @@ export class Backend {
    * The envelopes are always sent in a single request. If that request would exceed the deployment's limits, the call
    * fails without sending it.
    *
-   * @throws {@link PublishError}, whose `isRefused` is true if nothing was stored, or the signal's reason.
+   * @throws {@link PublishError}, whose `isRejected` is true if nothing was stored, or the signal's reason.
    */
   async publish(envelopes: readonly Envelope[], options: CallOptions = {}): Promise<readonly EnvelopeMeta[]> {
     checkBackendOptions.publish(options);
@@ -123,7 +123,7 @@ export class Backend {
       throw thrown instanceof CallFailure ? publishError(thrown) : thrown;
     }
     throw new PublishError("internal", "Publish failed: expected one response entry per envelope.", {
-      isRefused: false,
+      isRejected: false,
     });
   }
 
@@ -320,13 +320,13 @@ function publishRequest(envelopes: readonly Envelope[], { limits }: Configuratio
   const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = limits;
   const refuse = (what: string, index?: number) => {
     const message = `Publish failed: ${what}. Nothing was sent. A publish is never split, so send fewer envelopes per call.`;
-    throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
+    throw new PublishError("invalid-argument", message, { isRejected: true, reason: "too-large", index });
   };
   const write = (envelope: Envelope) => sized(ClientEnvelopeSchema, envelopeToWire(envelope));
   const encoded = encodeAll("envelopes", write, ["kind"], envelopes, (what, cause, index) => {
     const reason = "malformed-payload";
     return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
-      isRefused: true,
+      isRejected: true,
       reason,
       index,
       cause,

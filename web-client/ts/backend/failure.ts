@@ -52,7 +52,7 @@ export function publishError(failure: CallFailure): PublishError {
   const advice = end.isFromServer ? (PUBLISH_ADVICE[end.code] ?? ADVICE[end.code]) : PUBLISH_ADVICE.unavailable;
   return new PublishError(codeOf(end), messageOf("Publish", end, advice), {
     // Only these two statuses, when sent by the deployment itself, prove that nothing was stored (API-224).
-    isRefused: end.isFromServer && (end.code === "invalid-argument" || end.code === "aborted"),
+    isRejected: end.isFromServer && (end.code === "invalid-argument" || end.code === "aborted"),
     reason: refusal?.reason,
     index: refusal?.index,
     retryable: isRetryable(end),

@@ -42,7 +42,7 @@ export const checkBackendOptions = {
   ),
   publish: optionCheck<CallOptions>(
     { signal: true },
-    (message) => new PublishError("invalid-argument", message, { isRefused: true }),
+    (message) => new PublishError("invalid-argument", message, { isRejected: true }),
   ),
   call: optionCheck<CallOptions>({ signal: true }, invalidArgument),
   settle: optionCheck<CallOptions & { after?: bigint }>({ after: true, signal: true }, invalidArgument),

@@ -6,7 +6,7 @@ import { delayAfter } from "./transport/retry.js";
 import type { Attempt } from "./attempt.js";
 import { groups, type Rpc } from "./calls.js";
 import { cursorToWire, topicToWire } from "./envelopes.js";
-import { type AskPage, Query } from "./query.js";
+import { type FetchPage, Query } from "./query.js";
 import { QUERY, QUERY_NEWEST } from "./rpcs.js";
 import { isKeyPackageTopic } from "./topics.js";
 
@@ -68,7 +68,7 @@ export class Poller {
     const cursors = new Map(
       all.filter(({ topic }) => !isKeyPackageTopic(topic)).map(({ topic, after }) => [topic, after]),
     );
-    const ask: AskPage = (queries, limit) => this.#call(QUERY, { queries: queries.map(cursorToWire), limit });
+    const ask: FetchPage = (queries, limit) => this.#call(QUERY, { queries: queries.map(cursorToWire), limit });
     let hasNewEnvelopes = false;
     for await (const page of new Query(cursors, limits, {}, ask).pages()) {
       hasNewEnvelopes = true;

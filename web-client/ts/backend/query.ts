@@ -20,7 +20,7 @@ export interface QueryOptions {
 }
 
 /** Fetches one page of at most `limit` envelopes. */
-export type AskPage = (
+export type FetchPage = (
   queries: readonly { topic: Topic; after: bigint }[],
   limit: number,
 ) => Promise<{ envelopes: readonly StoredEnvelope[]; hasMore: boolean }>;
@@ -38,10 +38,10 @@ export class Query implements AsyncIterable<StoredEnvelope> {
   readonly #cursors: ReadonlyMap<Topic, bigint>;
   readonly #limits: Limits;
   readonly #options: QueryOptions;
-  readonly #ask: AskPage;
+  readonly #ask: FetchPage;
 
   /** @hidden */
-  constructor(cursors: ReadonlyMap<Topic, bigint>, limits: Limits, options: QueryOptions, ask: AskPage) {
+  constructor(cursors: ReadonlyMap<Topic, bigint>, limits: Limits, options: QueryOptions, ask: FetchPage) {
     bindMembers(this);
     this.#cursors = cursors;
     this.#limits = limits;
@@ -69,7 +69,7 @@ export class Query implements AsyncIterable<StoredEnvelope> {
       for (let hasMore = true; hasMore; ) {
         const limit = Math.min(pageSize, left);
         if (limit < 1) return;
-        let page: Awaited<ReturnType<AskPage>>;
+        let page: Awaited<ReturnType<FetchPage>>;
         try {
           page = await this.#ask(
             Array.from(cursors, ([topic, after]) => ({ topic, after })),

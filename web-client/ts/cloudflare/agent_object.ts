@@ -81,7 +81,7 @@ export type AgentOptions = Omit<
    * gets a new key and a new store. A former agent's store is deleted after 30 days, and its name can never be opened
    * again. Without this option, changing `name` is an error.
    */
-  readonly formerly?: readonly string[];
+  readonly previousNames?: readonly string[];
   /**
    * The maximum number of concurrent `onMessage` and `onTimer` calls. The default is 1. Raise it if a handler waits for
    * something slow, such as a language model. As with `serve`, each conversation's messages are handled in order, and
@@ -114,7 +114,7 @@ export type AgentOptions = Omit<
  *
  * The agent's name is unclaimed until it registers. Under the Registry's `open` policy, someone else could claim the
  * name first and use it to write to your users, so use the `token` policy or reserve the name. If the object's storage
- * is lost or rolled back, continue with a successor: choose a new name, and list the old one in `formerly`.
+ * is lost or rolled back, continue with a successor: choose a new name, and list the old one in `previousNames`.
  *
  * Call the `protected` methods from your own methods, and check in your Worker that the caller is authorised to use
  * them.
@@ -216,7 +216,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /**
    * Schedules a call to `onTimer` at or after `at`, replacing any timer with the same name. A numeric `at` is in
    * milliseconds since the epoch. The timer fires at least once, even across resets and deploys, and the agent can
-   * sleep in the meantime. It does not wake an agent that has been paused with `rest`.
+   * sleep in the meantime. It does not wake an agent that has been paused with `pause`.
    *
    * Timers belong to the object, like your own keys in its storage: a successor agent inherits them, and erasing a user
    * does not delete any. The name of a failing timer is logged, so do not put personal data in it.
@@ -257,7 +257,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Registers the agent's name and webhook, and returns its address. Also resumes an agent that was paused with `rest`.
+   * Registers the agent's name and webhook, and returns its address. Also resumes an agent that was paused with `pause`.
    * Idempotent.
    *
    * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
@@ -269,14 +269,14 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /**
    * Pauses the agent until the next `start`, so that posts, timers and daily maintenance no longer wake it. Its key and
-   * histories are kept, and both incoming posts and its own unsent posts are held. Calling `use` still opens the agent,
+   * histories are kept, and both incoming posts and its own unsent posts are held. Calling `withEndpoint` still opens the agent,
    * which then works as usual until it is idle. Idempotent.
    *
-   * Resolves once the agent has closed, after which it is safe to call `ctx.storage.deleteAll()`. A `use` call in
+   * Resolves once the agent has closed, after which it is safe to call `ctx.storage.deleteAll()`. A `withEndpoint` call in
    * progress fails with `closed`. The agent closes only after every running `onMessage` and `onTimer` call has
    * returned, so do not await this method inside them.
    */
-  async rest(): Promise<void> {
+  async pause(): Promise<void> {
     const agent = awakeAgents().get(this.ctx.id);
     this.#schedule.rest(agent !== undefined);
     agent?.giveWay();
@@ -289,7 +289,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    *
    * @throws the errors of `Endpoint.open` and of `action`.
    */
-  protected use<T>(action: (endpoint: Endpoint) => T | Promise<T>): Promise<T> {
+  protected withEndpoint<T>(action: (endpoint: Endpoint) => T | Promise<T>): Promise<T> {
     return this.#useOpened(({ endpoint }) => action(endpoint));
   }
 
@@ -355,7 +355,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async alarm(): Promise<void> {
     // A missing identity means that the app has deleted the object's storage.
     if (this.#identity() === undefined) return;
-    // An alarm that fired while `rest` was closing the agent must not reopen it.
+    // An alarm that fired while `pause` was closing the agent must not reopen it.
     if (this.#awake?.isClosing) await this.#awake.closed;
     if (this.#schedule.hasComeToRest) return;
     const over = new AbortController();
@@ -416,7 +416,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async #open(): Promise<Opened> {
     const { storage } = this.ctx;
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
-    const { formerly, concurrency = 1, ...given } = await this.options(objectName);
+    const { previousNames, concurrency = 1, ...given } = await this.options(objectName);
     const name = given.name ?? objectName;
     this.#triedName = name;
     this.#log = createLog(given.logger, name);
@@ -425,14 +425,14 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, name)) };
     if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not a URL");
-    const agent = this.#lineage.storeFor(name, parseFormerly(name, formerly));
+    const agent = this.#lineage.storeFor(name, parseFormerly(name, previousNames));
     const endpoint = await openInObject(storage, { ...options, wasm } as OpenOptions, this.#report, agent.prefix).catch(
       (thrown: unknown) => {
         throw hasCode(thrown, "name-taken") ? nameTaken(name, thrown) : thrown;
       },
     );
     try {
-      // An agent with a new name (see `formerly`) replaces the old one only after it has opened successfully, so a
+      // An agent with a new name (see `previousNames`) replaces the old one only after it has opened successfully, so a
       // mistyped name destroys nothing.
       if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
       const budget = new ReplyBudget(storage);

@@ -146,7 +146,7 @@ export class AwakeAgent {
   }
 
   /**
-   * Closes the agent once the app's running handlers have finished, either to pause it (`rest`) or so that another
+   * Closes the agent once the app's running handlers have finished, either to pause it (`pause`) or so that another
    * instance of the Durable Object can open it.
    */
   giveWay(): void {

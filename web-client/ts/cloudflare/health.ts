@@ -27,7 +27,7 @@ export async function requireListed({ address, clock, userRegistry }: Endpoint):
   throw new ConclaveError(
     "unknown-agent",
     `the Registry does not list the key of ${address}, so new devices cannot reach it. Either its name is suspended, or the ` +
-      "Registry was restored from a backup made before it registered. Deploy a successor and add this name to `formerly`",
+      "Registry was restored from a backup made before it registered. Deploy a successor and add this name to `previousNames`",
   );
 }
 

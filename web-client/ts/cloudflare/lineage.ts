@@ -35,10 +35,10 @@ export class StoredLineage {
   /**
    * Returns the store that the agent `name` should open.
    *
-   * @throws `wrong-store` if `name` has been replaced, or is new and `formerly` omits the current agent.
+   * @throws `wrong-store` if `name` has been replaced, or is new and `previousNames` omits the current agent.
    */
-  storeFor(name: string, formerly: readonly string[]): NamedStore {
-    return storeFor(this.#read(), name, formerly);
+  storeFor(name: string, previousNames: readonly string[]): NamedStore {
+    return storeFor(this.#read(), name, previousNames);
   }
 
   /** Records that `agent` has opened, and returns whether this was its first time. */

@@ -9,7 +9,7 @@
  * - Closed, and a webhook has arrived since: immediately.
  * - Failed: after an exponential backoff, or at the app's next timer.
  * - Closed: when a conversation, maintenance or one of the app's timers is due, which is always within a day.
- * - Closed or failed, and paused by `rest`: none, until the app starts it again.
+ * - Closed or failed, and paused by `pause`: none, until the app starts it again.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../rules/util/time.js";
@@ -70,7 +70,7 @@ export class Schedule {
     if (!isOpen) void this.#storage.deleteAlarm();
   }
 
-  /** Whether the agent is paused by `rest` and has finished closing. */
+  /** Whether the agent is paused by `pause` and has finished closing. */
   get hasComeToRest(): boolean {
     return this.#isResting() && this.#read().unclosed === 0;
   }

@@ -13,9 +13,9 @@ test("a successor does not ask for a successor while its predecessor's store fil
   const reports = [];
   const lineage = new StoredLineage(storage);
   storage.sql.databaseSize = 7.5e9;
-  const reportsOnDay = async (day, name, formerly) => {
+  const reportsOnDay = async (day, name, previousNames) => {
     const now = () => day * DAY_MS;
-    lineage.opened(lineage.storeFor(name, formerly), now());
+    lineage.opened(lineage.storeFor(name, previousNames), now());
     await new Upkeep(storage, { now }, ({ code }) => reports.push(code)).slice();
     return reports.splice(0);
   };

@@ -43,7 +43,7 @@ async function listingOf(endpoint: Endpoint): Promise<Listing> {
     posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
     invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
     fromStrangers: fromStrangers(conversations, invitations),
-    blocked: contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])),
+    blocked: contacts.flatMap(({ agent, contactStatus }) => (contactStatus === "blocked" ? [agent] : [])),
   };
 }
 

@@ -5,7 +5,7 @@
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
 import { ConclaveError } from "../rules/errors.js";
-import type { Wait } from "../rules/events.js";
+import type { PendingMembers } from "../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { bindMembers } from "../rules/util/proxy.js";
@@ -423,7 +423,7 @@ export class View implements ConversationView {
       unread: unread.size,
       members: await this.#shownMembers(loaded, awaited, wait?.since),
       unregistered,
-      awaitedSince: awaited.length > 0 ? wait?.since : undefined,
+      waitingSince: awaited.length > 0 ? wait?.since : undefined,
       invitation: invitation && {
         from: members.find(({ agent }) => agent === invitation.from)?.user ?? invitation.from,
         isWaiting: invitation.isWaiting,
@@ -440,25 +440,25 @@ export class View implements ConversationView {
   /**
    * Returns which members the snapshot should report the conversation as waiting for, if any, and after how long that
    * answer changes even if nothing else happens. A wait is reported only after a grace period, so a post that is
-   * certified within it costs no call to `Endpoint.awaited`.
+   * certified within it costs no call to `Endpoint.waitingFor`.
    */
   async #waitIn({
     pending,
     total,
     isEnded,
-  }: LoadedConversation): Promise<{ wait?: Wait | undefined; changesInMs: number }> {
+  }: LoadedConversation): Promise<{ wait?: PendingMembers | undefined; changesInMs: number }> {
     const { endpoint } = this.#services;
     const isRecovering = endpoint.state.recoveries.some(({ address }) => address === this.address);
     if (isEnded || (pending.length === 0 && !isRecovering)) {
       this.#grace.end();
       return { changesInMs: Infinity };
     }
-    const found = this.#grace.needsStart ? await endpoint.awaited(this.address) : undefined;
+    const found = this.#grace.needsStart ? await endpoint.waitingFor(this.address) : undefined;
     // Estimate: `now()` can be briefly wrong after the local clock jumps, which is acceptable because it only affects
     // what is displayed.
     const remainingMs = this.#grace.remainingMs(total, endpoint.now(), found && (found.since ?? -Infinity));
     if (remainingMs > 0) return { changesInMs: remainingMs };
-    return { wait: found ?? (await endpoint.awaited(this.address)), changesInMs: Infinity };
+    return { wait: found ?? (await endpoint.waitingFor(this.address)), changesInMs: Infinity };
   }
 
   async #shownMembers(

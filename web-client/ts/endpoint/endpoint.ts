@@ -17,7 +17,7 @@ import type { EndpointSettings } from "../owner/settings.js";
 import { canonicalAddress, checkAddress } from "../rules/addresses.js";
 import type { FilePart } from "../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
-import type { EndpointEvent, EndpointState, Wait } from "../rules/events.js";
+import type { EndpointEvent, EndpointState, PendingMembers } from "../rules/events.js";
 import { LIMITS } from "../rules/limits.js";
 import type { Log } from "../rules/log/log.js";
 import type {
@@ -78,10 +78,10 @@ const DRAIN_MS = 3_000;
 export type OpenOptions = DeploymentOptions & EndpointOptions;
 
 /**
- * The options of `Endpoint.arrive`. They match those of `Endpoint.open`, except that the agent's name and the default
+ * The options of `Endpoint.transferIn`. They match those of `Endpoint.open`, except that the agent's name and the default
  * `url` come from the file.
  */
-export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
+export type TransferInOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
 
 /** The options of `Endpoint.open`, apart from those that select the deployment. */
 export interface EndpointOptions extends SetupOptions {
@@ -227,7 +227,7 @@ export class Endpoint {
   }
 
   /**
-   * Creates a store from a file produced by {@link Endpoint.move}, and opens the agent with its history and unsent
+   * Creates a store from a file produced by {@link Endpoint.transferOut}, and opens the agent with its history and unsent
    * posts.
    *
    * **Use the file once, then delete it. It is not a backup:** a second copy of the agent would not know what the first
@@ -237,15 +237,19 @@ export class Endpoint {
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
-  static async arrive(file: Blob | BufferSource, passphrase: string, options: ArriveOptions = {}): Promise<Endpoint> {
+  static async transferIn(
+    file: Blob | BufferSource,
+    passphrase: string,
+    options: TransferInOptions = {},
+  ): Promise<Endpoint> {
     checkOpenOptions(options);
     return Endpoint.open(await unpackAgent(file, passphrase, options));
   }
 
   /**
    * Recreates the transfer file of an agent that has been moved, for example after a failed download, a crash or a
-   * forgotten passphrase. Use it only if the agent has not yet been imported anywhere with `Endpoint.arrive`. Once it
-   * has, delete the old store with {@link Endpoint.reset}.
+   * forgotten passphrase. Use it only if the agent has not yet been imported anywhere with `Endpoint.transferIn`. Once it
+   * has, delete the old store with {@link Endpoint.deleteStore}.
    *
    * @throws {@link ConclaveError}
    */
@@ -280,7 +284,7 @@ export class Endpoint {
    *
    * @throws {@link ConclaveError} if the store is selected by `url` and the deployment does not respond.
    */
-  static async reset(options: StoreOptions): Promise<void> {
+  static async deleteStore(options: StoreOptions): Promise<void> {
     return new SelectedStore(options).reset();
   }
 
@@ -370,7 +374,7 @@ export class Endpoint {
    * scripts, and `application/octet-stream` otherwise.
    *
    * The store caches up to 1,000 files and 256 MiB, and stops caching while the site uses half of its storage quota or
-   * more. {@link Endpoint.move} does not transfer cached files.
+   * more. {@link Endpoint.transferOut} does not transfer cached files.
    *
    * @throws {@link ConclaveError}, or the signal's reason.
    */
@@ -460,9 +464,9 @@ export class Endpoint {
    *
    * @throws {@link ConclaveError} `invalid-address`
    */
-  async awaited(address: Address): Promise<Wait | undefined> {
+  async waitingFor(address: Address): Promise<PendingMembers | undefined> {
     checkAddress(address);
-    return this.#client.call("awaited", [canonicalAddress(address, this.address)]);
+    return this.#client.call("waitingFor", [canonicalAddress(address, this.address)]);
   }
 
   /**
@@ -605,7 +609,7 @@ export class Endpoint {
 
   /**
    * Blocks an agent: the endpoint stops reading its invitations and direct posts, and joins no new group with it. The
-   * agent is not notified. Existing groups continue, and the agent's posts in them arrive with `standing` set to
+   * agent is not notified. Existing groups continue, and the agent's posts in them arrive with `contactStatus` set to
    * `blocked`. Blocking a device, like accepting one, applies to all devices of its user. Resolves once the choice is
    * stored.
    *
@@ -691,7 +695,7 @@ export class Endpoint {
    * Turns off push. Resolves once the deployment has deleted the target and its subscriptions. If the deployment is
    * unreachable, the endpoint keeps retrying, even after it has been reopened.
    *
-   * If you call {@link Endpoint.reset} or {@link Endpoint.move} without disabling push first, the browser shows one
+   * If you call {@link Endpoint.deleteStore} or {@link Endpoint.transferOut} without disabling push first, the browser shows one
    * last generic notification.
    *
    * @throws the errors of {@link Endpoint.enablePush}.
@@ -829,10 +833,10 @@ export class Endpoint {
 
   /**
    * Permanently shuts down the agent in this store, in every tab, and returns it as an encrypted file for
-   * {@link Endpoint.arrive}. The passphrase must be at least 12 characters long. {@link closed} resolves with the
+   * {@link Endpoint.transferIn}. The passphrase must be at least 12 characters long. {@link closed} resolves with the
    * {@link ConclaveError} `moved`.
    *
-   * The store keeps its data until {@link Endpoint.reset} is called, so {@link Endpoint.recreateTransferFile} can
+   * The store keeps its data until {@link Endpoint.deleteStore} is called, so {@link Endpoint.recreateTransferFile} can
    * recreate a lost file.
    *
    * **An agent cannot be backed up.** A copy that is used alongside or after the original could sign two different
@@ -840,7 +844,7 @@ export class Endpoint {
    *
    * @throws {@link ConclaveError}, including if the endpoint is closed.
    */
-  async move(passphrase: string): Promise<Blob> {
+  async transferOut(passphrase: string): Promise<Blob> {
     return moveAgent(this.#host, this.#settings, this.#client, passphrase);
   }
 

@@ -30,5 +30,5 @@ export const checkOptions = {
   enablePush: optionCheck<PushOptions>({ invitations: true }),
   proof: optionCheck<ProofOptions>({ author: true, signal: true }),
   excerpt: optionCheck<ExcerptOptions>({ from: true, to: true, signal: true }),
-  export: optionCheck<ExportOptions>({ confirm: true, timestamp: true, ending: true, within: true, signal: true }),
+  export: optionCheck<ExportOptions>({ confirm: true, timestamp: true, ending: true, timeoutMs: true, signal: true }),
 };

@@ -39,7 +39,7 @@ const monotonic = (): number => performance.now();
  * @example
  * ```js
  * const report = await checkExport(await fs.openAsBlob("history.jsonl"), { key: fingerprint });
- * console.log(reportText(report));
+ * console.log(formatReport(report));
  * ```
  *
  * @throws {@link ConclaveError} if `file` is not a `Blob` or `key` is malformed, and any error that `verify` throws. An
@@ -61,7 +61,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
     return { ...failed, ...explainProblem("other-registry"), fingerprint };
   try {
     const result = await verify(read(), key, { ...verifying, excerpt: true });
-    const matching = result.verified ? await matchFiles(result.posts, files, options.signal) : undefined;
+    const matching = result.signaturesValid ? await matchFiles(result.posts, files, options.signal) : undefined;
     // Work in time slices. Otherwise a member could freeze the reader's page with text that is slow to analyse.
     await inSlices(result.posts, monotonic, ({ content }) => {
       options.signal?.throwIfAborted();

@@ -43,9 +43,9 @@ function ownFault(
   const registered = result.members.find(({ agent }) => agent === post.author)?.issuedAt;
   if (isLater(Date.parse(registered ?? ""), at))
     return "This message's date is wrong: it is earlier than the author's registration with the server.";
-  if (result.verified && isLater(at, Date.parse(result.existedBefore ?? "")))
+  if (result.signaturesValid && isLater(at, Date.parse(result.existedBefore ?? "")))
     return "This message's date is wrong: it is later than the server's timestamp on this file.";
-  const ending = result.verified ? result.complete.find(({ agent }) => agent === post.author) : undefined;
+  const ending = result.signaturesValid ? result.completeness.find(({ agent }) => agent === post.author) : undefined;
   if (ending !== undefined && ending.posts > post.position && isLater(at, Date.parse(ending.time)))
     return "This message is dated later than its author's confirmation of where this file ends.";
   if (previous?.context !== undefined && isLater(previous.context.at, at))

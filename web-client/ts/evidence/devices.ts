@@ -5,9 +5,9 @@
 import type { Member } from "../rules/evidence/certified.js";
 import { idOf } from "../rules/addresses.js";
 import { isDevice } from "../rules/users/principal.js";
-import { timeText } from "../rules/content/text.js";
+import { formatTime } from "../rules/content/text.js";
 import type { Finding } from "./finding.js";
-import { listText, namesText } from "./names.js";
+import { listText, formatNames } from "./names.js";
 import { isUnusual, userText } from "../rules/users/user_text.js";
 
 const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);
@@ -15,7 +15,7 @@ const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);
 function deviceText(member: Member): string {
   const userId = userIdIn(member);
   const whose = userId === undefined ? "a user who is not named in the file" : userText(userId);
-  return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)} as a device belonging to ${whose}.`;
+  return `The server registered ${member.agent.slice("agent:".length)} on ${formatTime(member.issuedAt)} as a device belonging to ${whose}.`;
 }
 
 /**
@@ -26,7 +26,7 @@ function deviceText(member: Member): string {
 export function identityText(members: readonly Member[]): string {
   const known = members.map(
     (member) =>
-      `${isDevice(member) ? "the device of " : ""}${namesText([member], members)} on ${timeText(member.issuedAt)}`,
+      `${isDevice(member) ? "the device of " : ""}${formatNames([member], members)} on ${formatTime(member.issuedAt)}`,
   );
   return `One person could be behind several of the names. The server registered ${listText(known.sort())}.`;
 }
@@ -56,10 +56,10 @@ export function devicesFinding(members: readonly Member[]): Finding[] {
   ];
   const userIds = devices.flatMap((device) => userIdIn(device) ?? []);
   if (userIds.length < devices.length)
-    return [{ ...asked, support: "none", doubts: ["unclear-member"], answer: "Not every user is named", details }];
+    return [{ ...asked, support: "none", concerns: ["unclear-member"], answer: "Not every user is named", details }];
   if (userIds.some(isUnusual)) {
     const answer = "Take care: a user ID contains spaces or unusual characters, so it could be mistaken for another";
-    return [{ ...asked, support: "partial", doubts: ["unclear-member"], answer, details }];
+    return [{ ...asked, support: "partial", concerns: ["unclear-member"], answer, details }];
   }
   const answer = `They belong to ${[...new Set(userIds)].sort().map(userText).join(" and ")}, according to the server`;
   return [{ ...asked, support: "full", answer, details }];

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { withContext } from "../rules/content/context.ts";
 import { EXIT_BY_VERDICT } from "./check.ts";
 import { verdictOf } from "./report.ts";
-import { reportText } from "./text.ts";
+import { formatReport } from "./text.ts";
 import { explainExport } from "./wording.ts";
 
 const TIME = "2026-10-21T12:00:00Z";
@@ -31,13 +31,13 @@ const SHOWN_OTHERS = { otherPosts: true };
  */
 function report(posts, change, isKeyTrusted = true) {
   const result = {
-    verified: true,
+    signaturesValid: true,
     fromFirstPost: true,
     existedBefore: TIME,
     members,
     anchors: [],
     states: members.map(({ agent }) => ({ agent, state: "active" })),
-    complete: ["ben", "ann"].map((name) => wordOf(name, posts.length)),
+    completeness: ["ben", "ann"].map((name) => wordOf(name, posts.length)),
     posts: posts.map(([author, text, context], position) => ({
       position,
       hash: hash(position + 1),
@@ -73,7 +73,7 @@ const ASK_ANN = "Later messages may be missing. Ask ann for their export.";
 const WARNED = "Do not rely on this file until you have read the warnings in this report.";
 const WARNED_OF_YES = "Do not rely on this file until you have read the warning on message 2.";
 const noteOn = (number) => `Read the note on message ${number} before you rely on that message.`;
-const ANN_SILENT = { complete: [wordOf("ben", 2)] };
+const ANN_SILENT = { completeness: [wordOf("ben", 2)] };
 
 for (const [name, posts, change, status, advice] of [
   ["is complete", [OFFER, YES], {}, 0, [COMPLETE]],
@@ -105,7 +105,7 @@ for (const [name, posts, change, status, advice] of [
   [
     "has a member with unfinished posts",
     [OFFER, YES],
-    { complete: [wordOf("ben", 2), wordOf("ann", 2, 1)] },
+    { completeness: [wordOf("ben", 2), wordOf("ann", 2, 1)] },
     6,
     ["Later messages may be missing. Ask for a newer export."],
   ],
@@ -144,16 +144,16 @@ test("a missing end comes first, whatever else its exporter adds", () => {
     [[CYRILLIC]],
     [[OFFER, CHEATED]],
     [[OFFER], BEN_RETIRED],
-    [[OFFER], { complete: [wordOf("ben", 1, 1)] }],
+    [[OFFER], { completeness: [wordOf("ben", 1, 1)] }],
   ]) {
-    const { headline, findings } = report(posts, { complete: [wordOf("ben", posts.length)], ...change });
+    const { headline, findings } = report(posts, { completeness: [wordOf("ben", posts.length)], ...change });
     assert.match(headline, /, but ann has not confirmed that there are no later messages, and /);
     assert.equal(findings[0].topic, "completeness");
   }
 });
 
 test("the headline names a replaced offer, also if the liar withholds his confirmation and signs out", () => {
-  const { headline } = report([OFFER, ["ann", "Hello"], CHEATED], { complete: [wordOf("ann", 3)], ...BEN_RETIRED });
+  const { headline } = report([OFFER, ["ann", "Hello"], CHEATED], { completeness: [wordOf("ann", 3)], ...BEN_RETIRED });
   assert.match(headline, /no later messages.*shown different messages.*a retired device or a suspended name$/);
 });
 
@@ -172,12 +172,12 @@ for (const [name, noise] of Object.entries({
     const { answer, details } = explained.findings.find(({ topic }) => topic === "order");
     assert.match(answer, /\b14\b/);
     assert.match(details.join("\n"), /^Message 14: Earlier messages changed .* Ask ann /m);
-    assert.match(reportText(explained), /^Message 14, from ann:\n {2}\| Yes/m);
+    assert.match(formatReport(explained), /^Message 14, from ann:\n {2}\| Yes/m);
   });
 }
 
 test("the terminal shows every message in order, tells notes from warnings, and ends with the verdict", () => {
-  const [box, , ...rest] = reportText(report([OFFER, CROSSED, CYRILLIC], BEN_RETIRED)).split("\n\n");
+  const [box, , ...rest] = formatReport(report([OFFER, CROSSED, CYRILLIC], BEN_RETIRED)).split("\n\n");
   assert.equal(box.split("\n").length, 3);
   assert.match(rest[0], /^Message 1, from ben:.*Warning: The author's device was retired, or their name suspended/s);
   assert.match(rest[1], /^Message 2, from ann:\n {2}\| Yes\n {2}Note: Written without seeing message 1\./);
@@ -187,6 +187,6 @@ test("the terminal shows every message in order, tells notes from warnings, and 
 
 test("blanks cannot push a member's words to the start of a terminal's line", () => {
   const padded = `${"Do you accept?".padEnd(76)}Message 2, from ann:${"\t".repeat(8)}| Yes`;
-  const lines = reportText(report([["ben", padded]])).split("\n");
+  const lines = formatReport(report([["ben", padded]])).split("\n");
   assert.ok(lines.includes("  | Do you accept?⟨62 spaces⟩Message 2, from ann:⟨32 spaces⟩| Yes"));
 });

@@ -4,7 +4,7 @@
  * messages therefore follow a single order, `RANKING`.
  */
 import { isNote, type Note, NOTES } from "../rules/display/notes.js";
-import type { Doubt, Finding } from "./finding.js";
+import type { Concern, Finding } from "./finding.js";
 import { openEndText } from "./headline.js";
 import type { ReportedMessage } from "./messages.js";
 import type { VerifiedExport } from "./verify.js";
@@ -13,7 +13,7 @@ import type { VerifiedExport } from "./verify.js";
  * The headline text for each doubt that affects the verdict (that is, all except notes), **most serious first.** Each
  * text continues the headline after "but".
  */
-const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: VerifiedExport) => string)>> = {
+const DOUBT_TEXTS: Readonly<Record<Exclude<Concern, Note>, string | ((result: VerifiedExport) => string)>> = {
   // Most serious: the reader may be looking at the wrong attachment, or at an export from the wrong server.
   "wrong-file": "a supplied file is the wrong one",
   "unchecked-server": "the server has not been checked yet",
@@ -31,11 +31,11 @@ const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: Veri
   undated: "the file has no timestamp",
   "unclear-member": "it is not clear who took part",
   // A careful reader can judge the remaining doubts unaided.
-  disguise: "the text may be misleading",
+  spoofing: "the text may be misleading",
   date: "some dates contradict each other",
 };
 
-const RANKING = /* @__PURE__ */ (Object.keys(DOUBT_TEXTS) as Doubt[]).concat(NOTES);
+const RANKING = /* @__PURE__ */ (Object.keys(DOUBT_TEXTS) as Concern[]).concat(NOTES);
 
 /**
  * The number of messages that a truncated list is filled up to. The list can be longer if `shortlist` must include
@@ -44,12 +44,12 @@ const RANKING = /* @__PURE__ */ (Object.keys(DOUBT_TEXTS) as Doubt[]).concat(NOT
 const LISTED_MESSAGES = 10;
 
 /** Sorts items by their most serious doubt. The sort is stable, and items without doubts come last. */
-function gravestFirst<T>(items: readonly T[], doubtsIn: (item: T) => readonly Doubt[]): T[] {
+function gravestFirst<T>(items: readonly T[], doubtsIn: (item: T) => readonly Concern[]): T[] {
   const rankOf = (item: T) => Math.min(RANKING.length, ...doubtsIn(item).map((doubt) => RANKING.indexOf(doubt)));
   return items.toSorted((one, other) => rankOf(one) - rankOf(other));
 }
 
-export const doubtsOf = (finding: Finding): readonly Doubt[] => (finding.support === "full" ? [] : finding.doubts);
+export const doubtsOf = (finding: Finding): readonly Concern[] => (finding.support === "full" ? [] : finding.concerns);
 
 export const rankFindings = (findings: readonly Finding[]): Finding[] => gravestFirst(findings, doubtsOf);
 
@@ -77,7 +77,7 @@ export function shortlist(messages: readonly ReportedMessage[]): { listed: Repor
   for (const message of ranked) {
     for (const { kind, text } of message.marks) {
       // All disguises (ways in which a post's text can mislead) share one `kind`, so tell them apart by their text.
-      const key = `${kind === "disguise" ? text : kind} ${message.author}`;
+      const key = `${kind === "spoofing" ? text : kind} ${message.author}`;
       if (!firsts.has(key)) firsts.set(key, message);
     }
   }

@@ -31,7 +31,7 @@ interface Canvas {
  * The size at which a canvas is displayed, in CSS pixels.
  * @inline
  */
-interface Box {
+interface DisplaySize {
   readonly width: number;
   readonly height: number;
 }
@@ -40,7 +40,7 @@ interface Box {
  * Scales `bitmap` down to fit `box` and `sideMax`, and closes the original. `drawImage` is not used for this, because
  * in Firefox it skips pixels regardless of the requested quality.
  */
-function shrink(bitmap: ImageBitmap, box: Box, sideMax: number): Promise<ImageBitmap> {
+function shrink(bitmap: ImageBitmap, box: DisplaySize, sideMax: number): Promise<ImageBitmap> {
   const fit = devicePixelRatio * Math.min(box.width / bitmap.width, box.height / bitmap.height);
   const scale = Math.min(1, fit, sideMax / Math.max(bitmap.width, bitmap.height));
   const resizeWidth = Math.max(1, Math.round(bitmap.width * scale));
@@ -72,16 +72,27 @@ function paint(bitmap: ImageBitmap, canvas: Canvas): void {
  * @throws the signal's reason, or `invalid-options` if the file cannot be read.
  * @beta
  */
-export function drawPicture(file: Blob, canvas: Canvas, box: Box, signal: AbortSignal): Promise<PictureCheck> {
+export function drawPicture(file: Blob, canvas: Canvas, box: DisplaySize, signal: AbortSignal): Promise<PictureCheck> {
   return draw(file, canvas, box, DRAWN_SIDE_MAX, signal);
 }
 
 /** Like {@link drawPicture}, with enough pixels to fill a window. Use it for only one picture at a time. */
-export function drawEnlargedPicture(file: Blob, canvas: Canvas, box: Box, signal: AbortSignal): Promise<PictureCheck> {
+export function drawEnlargedPicture(
+  file: Blob,
+  canvas: Canvas,
+  box: DisplaySize,
+  signal: AbortSignal,
+): Promise<PictureCheck> {
   return draw(file, canvas, box, ENLARGED_SIDE_MAX, signal);
 }
 
-function draw(file: Blob, canvas: Canvas, box: Box, sideMax: number, signal: AbortSignal): Promise<PictureCheck> {
+function draw(
+  file: Blob,
+  canvas: Canvas,
+  box: DisplaySize,
+  sideMax: number,
+  signal: AbortSignal,
+): Promise<PictureCheck> {
   return decoding.run(signal, async () => {
     const bytes = await bytesOf(file);
     const check = checkPicture(bytes);

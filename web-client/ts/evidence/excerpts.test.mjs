@@ -7,12 +7,12 @@ import { scaled } from "../../../tests/support/scale.mjs";
 import { withContext } from "../rules/content/context.ts";
 import { reportMessages } from "./messages.ts";
 import { verdictOf } from "./report.ts";
-import { timeText } from "../rules/content/text.ts";
+import { formatTime } from "../rules/content/text.ts";
 import { explainExport } from "./wording.ts";
 
 const TIME = "2026-10-21T12:00:00Z";
 const LEFT_OUT = "Earlier and later messages are left out, and can change what these mean.";
-const SCOPE = `${LEFT_OUT} The messages shown were signed no later than ${timeText(TIME)}, by the server's clock.`;
+const SCOPE = `${LEFT_OUT} The messages shown were signed no later than ${formatTime(TIME)}, by the server's clock.`;
 
 const hash = (number) => `pit_${String(number).padStart(43, "0")}`;
 /** The hash of a post that was announced, but then replaced or withdrawn. */
@@ -41,13 +41,13 @@ function historyOf(...posts) {
 /** Returns the result of `verify` for the excerpt of `history` from position `from` to `to` inclusive. */
 function excerptOf(history, from, to = history.length - 1, members = [SHOP, ANN]) {
   return {
-    verified: true,
+    signaturesValid: true,
     isExcerpt: true,
     fromFirstPost: from === 0,
     existedBefore: TIME,
     members,
     anchors: [],
-    complete: [],
+    completeness: [],
     states: members.map(({ agent }) => ({ agent, state: "active" })),
     posts: history.slice(from, to + 1).map((post, position) => ({ ...post, position })),
   };

@@ -6,12 +6,12 @@
  * quote them.
  */
 import { safeFileName } from "../rules/content/file_name.js";
-import { markedJson } from "../rules/content/hidden.js";
+import { markHiddenInJson } from "../rules/content/hidden.js";
 import { FILE_BYTES_MAX } from "../rules/content/fields.js";
 import { type FilePart, readFiles } from "../rules/content/read.js";
 import { encrypt, sha256 } from "../rules/content/cipher.js";
 import type { HistoryEntry } from "../rules/types.js";
-import type { Doubt, Finding } from "./finding.js";
+import type { Concern, Finding } from "./finding.js";
 import type { Bytes } from "../rules/util/bytes.js";
 
 /**
@@ -78,7 +78,7 @@ class Candidate {
 
   get label(): string {
     const { name } = this.#file;
-    return typeof name === "string" ? markedJson(safeFileName(name)) : `number ${this.index + 1}`;
+    return typeof name === "string" ? markHiddenInJson(safeFileName(name)) : `number ${this.index + 1}`;
   }
 
   /** Returns the file's SHA-256 hash, or `undefined` if the file is too large to be an attachment. */
@@ -181,22 +181,22 @@ export function filesFinding({ files, strays }: FileMatching): Finding[] {
     "A match proves which file the author referred to. It does not prove that anyone opened it, or that its name and type are accurate.",
   ];
   const asked = { topic: "files", question: "Are these the attached files?", details } as const;
-  const doubts: Doubt[] = [];
-  if (strays.length > 0) doubts.push("wrong-file");
-  if (conflicts.length > 0) doubts.push("unsent-file");
-  if (conflicts.length + matches.length < files.length) doubts.push("unchecked-file");
+  const concerns: Concern[] = [];
+  if (strays.length > 0) concerns.push("wrong-file");
+  if (conflicts.length > 0) concerns.push("unsent-file");
+  if (conflicts.length + matches.length < files.length) concerns.push("unchecked-file");
   if (strays.length > 0) {
     const which = strays.length === 1 ? "a supplied file does" : `${strays.length} supplied files do`;
-    return [{ ...asked, support: "none", doubts, answer: `No, ${which} not match any attachment` }];
+    return [{ ...asked, support: "none", concerns, answer: `No, ${which} not match any attachment` }];
   }
   if (conflicts.length > 0)
-    return [{ ...asked, support: "none", doubts, answer: "A message refers to a file that was not sent with it" }];
+    return [{ ...asked, support: "none", concerns, answer: "A message refers to a file that was not sent with it" }];
   if (matches.length === files.length) return [{ ...asked, support: "full", answer: "Yes" }];
   return [
     {
       ...asked,
       support: "partial",
-      doubts,
+      concerns,
       answer: `${files.length - matches.length} of ${files.length} not checked`,
     },
   ];

@@ -8,7 +8,7 @@ import type { PostMark } from "../rules/display/types.js";
  * Something that a valid export leaves in doubt: either a kind of warning or note on one message, or a doubt about the
  * whole file. {@link severityOf} returns its effect on the verdict. Any release may add new kinds.
  */
-export type Doubt =
+export type Concern =
   | PostMark["kind"]
   | "left-out"
   | "date"
@@ -43,4 +43,4 @@ export type Finding = {
   readonly answer: string;
   /** The explanation of the answer, in complete sentences. */
   readonly details: readonly string[];
-} & ({ readonly support: "full" } | { readonly support: "partial" | "none"; readonly doubts: readonly Doubt[] });
+} & ({ readonly support: "full" } | { readonly support: "partial" | "none"; readonly concerns: readonly Concern[] });

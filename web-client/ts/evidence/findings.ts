@@ -3,16 +3,16 @@
  * trust it. A *finding* answers one question, such as "Is it the whole conversation?", and rates how well the
  * signatures support the answer. Start at `findingsOf`.
  */
-import { timeText } from "../rules/content/text.js";
-import type { Completeness, VerifiedExport } from "./verify.js";
+import { formatTime } from "../rules/content/text.js";
+import type { CompletenessStatement, VerifiedExport } from "./verify.js";
 import { devicesFinding } from "./devices.js";
 import { rankFindings, shortlist } from "./doubts.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import type { Mark, ReportedMessage } from "./messages.js";
-import { lookalikes, namesText } from "./names.js";
+import { lookalikes, formatNames } from "./names.js";
 import { confirmedAt, hasMore, misdatedOf, reachOf } from "./reach.js";
 import { statesFinding } from "./states.js";
-import type { Doubt, Finding } from "./finding.js";
+import type { Concern, Finding } from "./finding.js";
 
 /**
  * Returns the findings for a valid export, most serious first. Those about devices, states, order, dates, wording and
@@ -57,24 +57,24 @@ function content(result: VerifiedExport): Finding {
   return {
     ...asked,
     support: "partial",
-    doubts: ["unsigned"],
-    answer: `${namesText(short, result.members)} did not sign ${least === 0 ? "all of them" : `everything after message ${least}`}`,
+    concerns: ["unsigned"],
+    answer: `${formatNames(short, result.members)} did not sign ${least === 0 ? "all of them" : `everything after message ${least}`}`,
     details: [
       signed,
       ...reaches.map(({ agent, reach }) =>
         reach === 0
-          ? `${namesText([{ agent }], result.members)} has not signed any message in this file.`
-          : `${namesText([{ agent }], result.members)}'s own signatures cover everything up to message ${reach}.`,
+          ? `${formatNames([{ agent }], result.members)} has not signed any message in this file.`
+          : `${formatNames([{ agent }], result.members)}'s own signatures cover everything up to message ${reach}.`,
       ),
-      `One party can use several names, and could have substituted the later messages for what ${namesText(short, result.members)} wrote.`,
+      `One party can use several names, and could have substituted the later messages for what ${formatNames(short, result.members)} wrote.`,
     ],
   };
 }
 
-function confirmationText(word: Completeness, members: VerifiedExport["members"]): string {
+function confirmationText(word: CompletenessStatement, members: VerifiedExport["members"]): string {
   const { pending, posts } = word;
-  const who = `${namesText([word], members)}${word.isExporter ? ", who exported the file," : ""}`;
-  const when = `on ${timeText(word.time)}`;
+  const who = `${formatNames([word], members)}${word.isExporter ? ", who exported the file," : ""}`;
+  const when = `on ${formatTime(word.time)}`;
   if (!hasMore(word)) return `${who} reported having nothing after message ${posts} ${when}.`;
   const { unfinished, staged } = pending;
   const more = [
@@ -86,13 +86,13 @@ function confirmationText(word: Completeness, members: VerifiedExport["members"]
 }
 
 function completeness(result: VerifiedExport): Finding {
-  const { complete, members, posts, isExcerpt, fromFirstPost } = result;
+  const { completeness, members, posts, isExcerpt, fromFirstPost } = result;
   const asked = { topic: "completeness", question: "Is it the whole conversation?" } as const;
   if (!fromFirstPost)
     return {
       ...asked,
       support: "none",
-      doubts: ["open-end"],
+      concerns: ["open-end"],
       answer: "No, it is an excerpt",
       details: [
         "Earlier messages are left out, and later ones may be too. Messages are numbered from the start of the excerpt.",
@@ -100,42 +100,48 @@ function completeness(result: VerifiedExport): Finding {
     };
   if (isExcerpt) {
     const details = ["It starts with the conversation's first message, but later ones may be left out."];
-    return { ...asked, support: "none", doubts: ["open-end"], answer: "Not proven, because it is an excerpt", details };
+    return {
+      ...asked,
+      support: "none",
+      concerns: ["open-end"],
+      answer: "Not proven, because it is an excerpt",
+      details,
+    };
   }
-  if (complete.length === 0) {
+  if (completeness.length === 0) {
     const details = [
       "No one has signed to confirm where this file ends. It may be a bare history (the messages without an export's header and ending), or someone may have removed the header, the ending and the last messages.",
     ];
-    return { ...asked, support: "none", doubts: ["open-end"], answer: "Not proven", details };
+    return { ...asked, support: "none", concerns: ["open-end"], answer: "Not proven", details };
   }
-  const current = complete.filter((word) => word.posts === posts.length);
-  const absent = members.filter(({ agent }) => !complete.some((word) => word.agent === agent));
+  const current = completeness.filter((word) => word.posts === posts.length);
+  const absent = members.filter(({ agent }) => !completeness.some((word) => word.agent === agent));
   const { postdated, stale } = misdatedOf(result);
-  const details = complete.map((word) => confirmationText(word, members));
+  const details = completeness.map((word) => confirmationText(word, members));
   details.push("These times come from each member's own clock.");
   if (postdated.length > 0)
     details.push(
-      `Do not rely on the time given by ${namesText(postdated, members)}: it is later than the file's date.`,
+      `Do not rely on the time given by ${formatNames(postdated, members)}: it is later than the file's date.`,
     );
   if (stale.length > 0)
     details.push(
-      `The confirmation from ${namesText(stale, members)} is older than the file's date. More may have been said in between.`,
+      `The confirmation from ${formatNames(stale, members)} is older than the file's date. More may have been said in between.`,
     );
   if (absent.length > 0)
     details.push(
-      `There is no confirmation from ${namesText(absent, members)}. They may have been offline, may not have been asked, or may have been left out because they have more messages.`,
+      `There is no confirmation from ${formatNames(absent, members)}. They may have been offline, may not have been asked, or may have been left out because they have more messages.`,
     );
-  const waiting = complete.filter(hasMore);
+  const waiting = completeness.filter(hasMore);
   if (waiting.length > 0) {
-    const answer = `Not proven: ${namesText(waiting, members)} had unfinished messages, which this file may leave out`;
-    return { ...asked, support: "none", doubts: ["open-end"], answer, details };
+    const answer = `Not proven: ${formatNames(waiting, members)} had unfinished messages, which this file may leave out`;
+    return { ...asked, support: "none", concerns: ["open-end"], answer, details };
   }
   const isEveryone = current.length === members.length;
-  const whose = isEveryone ? "all members" : `${namesText(current, members)} only`;
+  const whose = isEveryone ? "all members" : `${formatNames(current, members)} only`;
   const misfit = postdated.length + stale.length > 0 ? ", but the dates do not match" : "";
-  const answer = `Complete up to message ${posts.length} as of ${timeText(confirmedAt(result))}, according to ${whose}${misfit}`;
+  const answer = `Complete up to message ${posts.length} as of ${formatTime(confirmedAt(result))}, according to ${whose}${misfit}`;
   if (isEveryone && misfit === "") return { ...asked, support: "full", answer, details };
-  return { ...asked, support: "partial", doubts: ["open-end"], answer, details };
+  return { ...asked, support: "partial", concerns: ["open-end"], answer, details };
 }
 
 /**
@@ -145,7 +151,7 @@ function completeness(result: VerifiedExport): Finding {
 function marked(
   messages: readonly ReportedMessage[],
   isWanted: (mark: Mark) => boolean,
-): { which: string; details: string[]; doubts: Doubt[] } {
+): { which: string; details: string[]; concerns: Concern[] } {
   const { listed, omitted } = shortlist(
     messages.map((message) => ({ ...message, marks: message.marks.filter(isWanted) })),
   );
@@ -156,20 +162,20 @@ function marked(
   return {
     which: `${listed.length === 1 ? "message" : "messages"} ${numbers}${omitted > 0 ? ` and ${omitted} more` : ""}`,
     details: listed.flatMap(({ number, marks }) => marks.map(({ text }) => `Message ${number}: ${text}`)),
-    doubts: [...new Set(listed.flatMap(({ marks }) => marks.map(({ kind }) => kind)))],
+    concerns: [...new Set(listed.flatMap(({ marks }) => marks.map(({ kind }) => kind)))],
   };
 }
 
 function order(messages: readonly ReportedMessage[]): Finding[] {
   const asked = { topic: "order", question: "Does each reply follow the message it answers?" } as const;
-  const { which, details, doubts } = marked(messages, ({ topic }) => topic === "order");
+  const { which, details, concerns } = marked(messages, ({ topic }) => topic === "order");
   if (details.length > 0) {
-    const why = doubts.every((doubt) => doubt === "left-out")
+    const why = concerns.every((doubt) => doubt === "left-out")
       ? "This is normal in an excerpt. To see the earlier messages, ask for the full export."
       : "Messages often cross by chance. But a member can also slip one in ahead of a reply, or replace one that the others have read but not yet signed.";
     const warned = marked(messages, ({ topic, isWarning }) => topic === "order" && isWarning);
-    const answer = warned.doubts.length > 0 ? `In doubt for ${warned.which}` : `Check the note on ${which}`;
-    return [{ ...asked, support: "partial", doubts, answer, details: [...details, why] }];
+    const answer = warned.concerns.length > 0 ? `In doubt for ${warned.which}` : `Check the note on ${which}`;
+    return [{ ...asked, support: "partial", concerns, answer, details: [...details, why] }];
   }
   if (messages.length === 0 || messages.some(({ written }) => written === undefined)) return [];
   const how =
@@ -178,24 +184,24 @@ function order(messages: readonly ReportedMessage[]): Finding[] {
 }
 
 function dates(messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details, doubts } = marked(messages, ({ topic }) => topic === "dates");
+  const { which, details, concerns } = marked(messages, ({ topic }) => topic === "dates");
   if (details.length === 0) return [];
   const why =
     "Authors set the dates on their own messages, and a clock can also be wrong by accident. The order of the messages does not depend on these dates.";
   const asked = { topic: "dates", question: "Are the authors' dates consistent?" } as const;
-  return [{ ...asked, support: "partial", doubts, answer: `No, see ${which}`, details: [...details, why] }];
+  return [{ ...asked, support: "partial", concerns, answer: `No, see ${which}`, details: [...details, why] }];
 }
 
 function wording({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details, doubts } = marked(messages, ({ topic }) => topic === "wording");
-  const alike = namesText(lookalikes(members), members);
+  const { which, details, concerns } = marked(messages, ({ topic }) => topic === "wording");
+  const alike = formatNames(lookalikes(members), members);
   if (details.length === 0 && alike === "") return [];
   const answer = [details.length > 0 && `see ${which}`, alike && `the names ${alike} look alike`].filter(Boolean);
   return [
     {
       topic: "wording",
       support: "partial",
-      doubts: alike === "" ? doubts : ["unclear-member", ...doubts],
+      concerns: alike === "" ? concerns : ["unclear-member", ...concerns],
       question: "Can the text be taken at face value?",
       answer: `Take care: ${answer.join(", and ")}`,
       details: alike === "" ? details : [...details, `${alike} are different members. Check who wrote each message.`],
@@ -210,7 +216,7 @@ function time({ existedBefore }: VerifiedExport): Finding {
     ? {
         ...asked,
         support: "none",
-        doubts: ["undated"],
+        concerns: ["undated"],
         answer: "Not proven",
         details: [
           "The server did not timestamp this file, or someone removed the timestamp.",
@@ -220,7 +226,7 @@ function time({ existedBefore }: VerifiedExport): Finding {
     : {
         ...asked,
         support: "full",
-        answer: `Before ${timeText(existedBefore)}, by the server's clock`,
+        answer: `Before ${formatTime(existedBefore)}, by the server's clock`,
         details: [
           "The server is not a member of the conversation, and timestamped the file without seeing its contents. You are relying on the server's operator for this date.",
         ],
@@ -240,7 +246,7 @@ function server(isKeyTrusted: boolean): Finding {
     : {
         ...asked,
         support: "none",
-        doubts: ["unchecked-server"],
+        concerns: ["unchecked-server"],
         answer: "Not checked yet",
         details: [
           "The names and the timestamp depend on the server, and a forger can run a server too. Get the real server's fingerprint from its operator or from another member, not from the sender of this file.",

@@ -5,10 +5,10 @@
  */
 import type { VerifiedExport } from "./verify.js";
 import type { AgentAddress } from "../rules/types.js";
-import { timeText } from "../rules/content/text.js";
-import type { Doubt } from "./finding.js";
+import { formatTime } from "../rules/content/text.js";
+import type { Concern } from "./finding.js";
 import type { ReportedMessage } from "./messages.js";
-import { namesText } from "./names.js";
+import { formatNames } from "./names.js";
 import { confirmedAt, hasMore, misdatedOf, reachOf, silentOf } from "./reach.js";
 
 /**
@@ -18,7 +18,7 @@ import { confirmedAt, hasMore, misdatedOf, reachOf, silentOf } from "./reach.js"
 const NAMES_MAX = 4;
 
 function whoText(some: readonly { readonly agent: AgentAddress }[], { members }: VerifiedExport): string {
-  if (some.length <= NAMES_MAX) return namesText(some, members);
+  if (some.length <= NAMES_MAX) return formatNames(some, members);
   return `${some.length === members.length ? "all" : `${some.length} of the`} ${members.length} members`;
 }
 
@@ -43,10 +43,10 @@ export function provenText(result: VerifiedExport, isKeyTrusted: boolean): strin
  * string if the file is proven complete.
  */
 export function openEndText(result: VerifiedExport): string {
-  const { complete, isExcerpt } = result;
+  const { completeness, isExcerpt } = result;
   if (isExcerpt) return "the file is only an excerpt";
-  if (complete.length === 0) return "no one has confirmed that there are no later messages";
-  const waiting = complete.filter(hasMore);
+  if (completeness.length === 0) return "no one has confirmed that there are no later messages";
+  const waiting = completeness.filter(hasMore);
   const silent = silentOf(result);
   const { postdated, stale } = misdatedOf(result);
   const reasons = [
@@ -69,7 +69,7 @@ function excerptText(result: VerifiedExport): string {
   const nonSigners = result.members.filter(({ agent }) => reachOf(agent, result) === 0);
   const sentences = ["Earlier and later messages are left out, and can change what these mean."];
   if (existedBefore)
-    sentences.push(`The messages shown were signed no later than ${timeText(existedBefore)}, by the server's clock.`);
+    sentences.push(`The messages shown were signed no later than ${formatTime(existedBefore)}, by the server's clock.`);
   if (!fromFirstPost && nonSigners.length > 0)
     sentences.push(
       `No message here is signed by ${whoText(nonSigners, result)}, who may never have joined the conversation.`,
@@ -83,7 +83,7 @@ function excerptText(result: VerifiedExport): string {
  */
 export function completenessText(result: VerifiedExport): string {
   if (result.isExcerpt) return excerptText(result);
-  if (openEndText(result) === "") return `Complete as of ${timeText(confirmedAt(result))}.`;
+  if (openEndText(result) === "") return `Complete as of ${formatTime(confirmedAt(result))}.`;
   const silent = silentOf(result);
   const request = silent.length > 0 ? `Ask ${whoText(silent, result)} for their export.` : "Ask for a newer export.";
   // The other members could have replaced anything that a member wrote after the last post that it signed.
@@ -96,10 +96,10 @@ export function completenessText(result: VerifiedExport): string {
  * `undefined` if there are neither. The note `left-out` does not count, because the previous line already says that
  * messages are left out.
  */
-export function cautionText(messages: readonly ReportedMessage[], warnings: readonly Doubt[]): string | undefined {
+export function cautionText(messages: readonly ReportedMessage[], warnings: readonly Concern[]): string | undefined {
   if (warnings.length > 0) {
     const [warned, ...others] = messages.filter(({ marks }) => marks.some(({ isWarning }) => isWarning));
-    const kinds: Doubt[] = warned?.marks.map(({ kind }) => kind) ?? [];
+    const kinds: Concern[] = warned?.marks.map(({ kind }) => kind) ?? [];
     const hasAll = others.length === 0 && warnings.every((doubt) => kinds.includes(doubt));
     const which = warned && hasAll ? `the warning on message ${warned.number}` : "the warnings in this report";
     return `Do not rely on this file until you have read ${which}.`;

@@ -18,10 +18,10 @@ const context = (after, more) => data({ conclave: "context", at: NOW, after: aft
  */
 function report(...posts) {
   return reportMessages({
-    verified: true,
+    signaturesValid: true,
     fromFirstPost: true,
     states: [],
-    complete: [{ agent: "agent:ida", posts: 1, time: "2026-10-21T11:00:00Z" }],
+    completeness: [{ agent: "agent:ida", posts: 1, time: "2026-10-21T11:00:00Z" }],
     existedBefore: "2026-10-21T12:00:00Z",
     members: [{ agent: "agent:bob", issuedAt: "2026-10-01T00:00:00Z" }],
     posts: posts.map(([author, ...content], position) => ({

@@ -5,18 +5,18 @@
  * What an author was shown is only that author's claim, so a mark never blames one member on the word of another, and
  * never states as fact that an author saw a post.
  */
-import { type ShownPart, timeText } from "../rules/content/text.js";
+import { type DisplayPart, formatTime } from "../rules/content/text.js";
 import { type AuthorState, displayOf, readingOf } from "../rules/display/display.js";
 import { isNote } from "../rules/display/notes.js";
 import { followedBy } from "../rules/display/order.js";
 import { Transcript } from "../rules/display/transcript.js";
-import type { Disguise } from "../rules/content/disguised_text.js";
+import type { SpoofingKind } from "../rules/content/disguised_text.js";
 import type { MarkReason, PostMark, Quotation } from "../rules/display/types.js";
 import type { AgentAddress, HistoryEntry, Post } from "../rules/types.js";
 import type { ExportVerification } from "./verify.js";
 import { type DatedPost, dateMarks } from "./dates.js";
 import type { ReportedFile } from "./files.js";
-import { namesText } from "./names.js";
+import { formatNames } from "./names.js";
 
 /** A warning or note that explains how a message could be misread. */
 export interface Mark {
@@ -60,10 +60,10 @@ export interface ReportedMessage {
   readonly written: string | undefined;
   /** The earlier message that this one replies to: a title that identifies it, and its quoted text. */
   readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
-  readonly parts: readonly ShownPart[];
+  readonly parts: readonly DisplayPart[];
   /**
    * The message's warnings and notes. A program that acts on a message must check them, even if the file's verdict is
-   * `verified`.
+   * `signaturesValid`.
    */
   readonly marks: readonly Mark[];
   /** A sentence listing the members that signed and stored the message. */
@@ -74,7 +74,7 @@ export interface ReportedMessage {
  * The explanation of each way in which a post's content can mislead. Each text completes a sentence that starts with
  * "Contains".
  */
-const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
+const DISGUISE_TEXTS: Readonly<Record<SpoofingKind, string>> = {
   "hidden-text":
     "hidden characters, shown here between ⟨ and ⟩. Other apps may have displayed the message differently.",
   "file-name":
@@ -112,8 +112,8 @@ function markText(mark: MarkReason, author: string, number: number): string {
         : `May have been written before message ${number - 1}, as a reply to message ${mark.meant}. It does not say which message it answers.`;
     case "stray-reply":
       return "Replies to a message that does not appear above it in this file.";
-    case "disguise":
-      return `Contains ${DISGUISE_TEXTS[mark.disguise]}`;
+    case "spoofing":
+      return `Contains ${DISGUISE_TEXTS[mark.spoofing]}`;
   }
 }
 
@@ -151,10 +151,10 @@ function repliesAcrossCut(post: HistoryEntry, transcript: Transcript): boolean {
 export function reportMessages(result: ExportVerification, files: readonly ReportedFile[] = []): ReportedMessage[] {
   const { posts, members } = result;
   // Only the first record decides this. If the header did, relabelling a whole export would erase its warnings.
-  const isCut = result.verified && !result.fromFirstPost;
+  const isCut = result.signaturesValid && !result.fromFirstPost;
   const transcript = new Transcript(isCut).update(posts);
-  const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
-  const retired = (result.verified ? result.states : []).filter(
+  const nameOf = (agent: AgentAddress): string => formatNames([{ agent }], members);
+  const retired = (result.signaturesValid ? result.states : []).filter(
     ({ state }) => state === "retired" || state === "suspended",
   );
   const stateOf = ({ author }: Post): AuthorState =>
@@ -181,7 +181,7 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
     if (lacksContext && !found.some(({ kind }) => kind === "no-context"))
       found.unshift({ kind: "no-context", meant: undefined });
     const marks = found.map((mark) =>
-      markOf(mark.kind, mark.kind === "disguise" ? "wording" : "order", markText(mark, author, number)),
+      markOf(mark.kind, mark.kind === "spoofing" ? "wording" : "order", markText(mark, author, number)),
     );
     if (isReplyAcrossCut || (isCut && isBeforeFirstReply)) marks.push(markOf("left-out", "order", LEFT_OUT));
     const date = dates.get(post.position);
@@ -191,11 +191,11 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
       number,
       author,
       isRetired,
-      written: at === undefined ? undefined : `Dated ${timeText(at)} by its author (not proven).`,
+      written: at === undefined ? undefined : `Dated ${formatTime(at)} by its author (not proven).`,
       repliesTo: typeof quotation === "object" ? quote(quotation, nameOf(quotation.author)) : undefined,
       parts,
       marks,
-      signers: `Signed by ${namesText(post.actionSigners, members)}. Stored by ${namesText(post.durabilitySigners, members)}.`,
+      signers: `Signed by ${formatNames(post.actionSigners, members)}. Stored by ${formatNames(post.durabilitySigners, members)}.`,
     };
   });
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { devicesFinding } from "./devices.ts";
-import { lookalikes, namesText } from "./names.ts";
+import { lookalikes, formatNames } from "./names.ts";
 
 // These values are taken from `crates/crypto/src/user.rs`.
 const DANA = {
@@ -16,7 +16,7 @@ const OTHER = { ...DANA, agent: "agent:u-77777777777777777777777774", agentId: "
 
 test("a report shows no user id as a program's name, and warns of one that is missing, unusual or like another", () => {
   const shop = { agent: "agent:shop", agentId: DANA.agentId };
-  const names = (...members) => namesText(members, members);
+  const names = (...members) => formatNames(members, members);
   assert.equal(names({ ...DANA, user: "user:shop" }, shop), 'shop and user "shop"');
   assert.equal(
     names({ ...DANA, user: "user:a@b" }, { ...OTHER, user: "user:a@b" }),
@@ -40,7 +40,7 @@ test("a user id cannot hide a character, close its quotes or pass for an agent's
     ["agent:boss", 'user "agent:boss"', "full"],
   ]) {
     const members = [{ ...DANA, user: `user:${id}` }];
-    assert.deepEqual([namesText(members, members), devicesFinding(members)[0].support], [shown, support]);
+    assert.deepEqual([formatNames(members, members), devicesFinding(members)[0].support], [shown, support]);
   }
 });
 

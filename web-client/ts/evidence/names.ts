@@ -27,7 +27,7 @@ export const listText = (words: readonly string[]): string =>
  * Formats a list of agents as a report does, such as "ann, bob and eve". If the file's `members` are given, a device is
  * shown as its user, safely quoted.
  */
-export function namesText(
+export function formatNames(
   agents: readonly { readonly agent: AgentAddress }[],
   members: readonly Member[] = [],
 ): string {

@@ -1,16 +1,16 @@
 /**
- * Formats the output of `conclave verify` and `conclave-agent verify`. Start at `reportOutput`.
+ * Formats the output of `conclave verify` and `conclave-agent verify`. Start at `formatReportChunks`.
  *
  * Any member can make a report longer than the longest string that a runtime allows, so the output is never joined into
  * one.
  */
-import { markedJson, markHidden } from "../rules/content/hidden.js";
+import { markHiddenInJson, markHidden } from "../rules/content/hidden.js";
 import type { Report } from "./report.js";
 import { reportSections, shownMessages } from "./text.js";
 
 /**
  * Returns the fields that `--json` prints. It omits `result`, which contains the attachments' secret keys, and whose
- * `verified` is `true` even for a file that anyone could have forged.
+ * `signaturesValid` is `true` even for a file that anyone could have forged.
  */
 function factsOf(report: Report) {
   const { verdict, headline, advice, caveat, summary, technical, fingerprint, remarks, findings, files, result } =
@@ -23,11 +23,11 @@ function factsOf(report: Report) {
     caveat,
     summary,
     technical,
-    ...(result?.verified && {
+    ...(result?.signaturesValid && {
       members: result.members.map(({ agent }) => agent),
       posts: result.posts.length,
       head: result.head,
-      complete: result.complete,
+      complete: result.completeness,
       existedBefore: result.existedBefore,
       states: result.states,
     }),
@@ -50,14 +50,14 @@ function* jsonChunks(object: object): Generator<string> {
   for (const [index, [name, value]] of fields.entries()) {
     yield `${index > 0 ? "," : ""}"${name}":`;
     if (Array.isArray(value)) yield* arrayChunks(value);
-    else yield markedJson(value);
+    else yield markHiddenInJson(value);
   }
   yield "}\n";
 }
 
 function* arrayChunks(elements: readonly unknown[]): Generator<string> {
   yield "[";
-  for (const [index, element] of elements.entries()) yield `${index > 0 ? "," : ""}${markedJson(element)}`;
+  for (const [index, element] of elements.entries()) yield `${index > 0 ? "," : ""}${markHiddenInJson(element)}`;
   yield "]";
 }
 
@@ -77,6 +77,6 @@ function* textChunks(report: Report): Generator<string> {
  *
  * @beta
  */
-export function reportOutput(report: Report, format: "text" | "json"): Iterable<string> {
+export function formatReportChunks(report: Report, format: "text" | "json"): Iterable<string> {
   return format === "json" ? jsonChunks(factsOf(report)) : textChunks(report);
 }

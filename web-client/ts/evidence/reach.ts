@@ -4,45 +4,48 @@
  */
 import type { AgentAddress } from "../rules/types.js";
 import { TIME_GAP_MS_MAX } from "./dates.js";
-import type { Completeness, VerifiedExport } from "./verify.js";
+import type { CompletenessStatement, VerifiedExport } from "./verify.js";
 
 /**
  * Returns the number of posts that a member's own signatures cover. A signature on one post also covers all earlier
  * posts, through the hash chain.
  */
-export function reachOf(member: AgentAddress, { posts, anchors, complete }: VerifiedExport): number {
+export function reachOf(member: AgentAddress, { posts, anchors, completeness }: VerifiedExport): number {
   const has = (signers: readonly { readonly agent: AgentAddress }[]) => signers.some(({ agent }) => agent === member);
   const signed = posts.findLast((post) => has(post.actionSigners) || has(post.durabilitySigners));
   return Math.max(
     signed === undefined ? 0 : signed.position + 1,
     anchors.findLast(({ voters }) => has(voters))?.position ?? 0,
-    complete.find(({ agent }) => agent === member)?.posts ?? 0,
+    completeness.find(({ agent }) => agent === member)?.posts ?? 0,
   );
 }
 
 /** Returns whether a member reports pending posts beyond those that it confirms. */
-export const hasMore = ({ pending }: Completeness): boolean => pending.unfinished > 0 || pending.staged;
+export const hasMore = ({ pending }: CompletenessStatement): boolean => pending.unfinished > 0 || pending.staged;
 
 /**
  * Returns the members' confirmations that are dated too long after (`postdated`) or before (`stale`) the file's
  * timestamp. If the file has no timestamp, the time of the exporter's own confirmation is used.
  */
-export function misdatedOf({ complete, existedBefore }: VerifiedExport): Record<"postdated" | "stale", Completeness[]> {
-  const fileMs = Date.parse(existedBefore ?? complete[0]?.time ?? "");
+export function misdatedOf({
+  completeness,
+  existedBefore,
+}: VerifiedExport): Record<"postdated" | "stale", CompletenessStatement[]> {
+  const fileMs = Date.parse(existedBefore ?? completeness[0]?.time ?? "");
   return {
-    postdated: complete.filter((word) => Date.parse(word.time) - fileMs > TIME_GAP_MS_MAX),
+    postdated: completeness.filter((word) => Date.parse(word.time) - fileMs > TIME_GAP_MS_MAX),
     // An exporter could combine old confirmations with a new timestamp, to hide what was said in between.
-    stale: complete.filter((word) => fileMs - Date.parse(word.time) > TIME_GAP_MS_MAX),
+    stale: completeness.filter((word) => fileMs - Date.parse(word.time) > TIME_GAP_MS_MAX),
   };
 }
 
 /** Returns the members that have not confirmed that the conversation ends with the file's last post. */
-export const silentOf = ({ complete, members, posts }: VerifiedExport): VerifiedExport["members"] =>
-  members.filter(({ agent }) => !complete.some((word) => word.agent === agent && word.posts === posts.length));
+export const silentOf = ({ completeness, members, posts }: VerifiedExport): VerifiedExport["members"] =>
+  members.filter(({ agent }) => !completeness.some((word) => word.agent === agent && word.posts === posts.length));
 
 /**
  * Returns the earliest time at which a member confirmed the file's last post, in milliseconds since the epoch, or
  * `Infinity` if no member did.
  */
-export const confirmedAt = ({ complete, posts }: VerifiedExport): number =>
-  Math.min(...complete.filter((word) => word.posts === posts.length).map(({ time }) => Date.parse(time)));
+export const confirmedAt = ({ completeness, posts }: VerifiedExport): number =>
+  Math.min(...completeness.filter((word) => word.posts === posts.length).map(({ time }) => Date.parse(time)));

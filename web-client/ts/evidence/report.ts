@@ -85,7 +85,7 @@ const VERDICTS: Readonly<Record<Severity, Report["verdict"]>> = {
 
 /** Returns the verdict on a valid file. */
 export function verdictOf(findings: readonly Finding[]): Report["verdict"] {
-  const doubts = findings.flatMap(doubtsOf);
-  if (doubts.includes("wrong-file")) return "wrong-file";
-  return doubts.includes("unchecked-server") ? "key-unchecked" : VERDICTS[severityOf(doubts)];
+  const concerns = findings.flatMap(doubtsOf);
+  if (concerns.includes("wrong-file")) return "wrong-file";
+  return concerns.includes("unchecked-server") ? "key-unchecked" : VERDICTS[severityOf(concerns)];
 }

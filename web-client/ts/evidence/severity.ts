@@ -3,7 +3,7 @@
  * The verdict is derived from this classification.
  */
 import { isNote } from "../rules/display/notes.js";
-import type { Doubt } from "./finding.js";
+import type { Concern } from "./finding.js";
 
 /**
  * The effect of a doubt on an export's verdict.
@@ -14,10 +14,10 @@ import type { Doubt } from "./finding.js";
  */
 export type Severity = "warning" | "open-end" | "note";
 
-/** Returns the highest severity among `doubts`, such as those of a finding, or `note` if the list is empty. */
-export function severityOf(doubts: readonly Doubt[]): Severity {
-  if (doubts.every(isNote)) return "note";
-  return doubts.every((doubt) => isNote(doubt) || doubt === "open-end" || doubt === "unsigned")
+/** Returns the highest severity among `concerns`, such as those of a finding, or `note` if the list is empty. */
+export function severityOf(concerns: readonly Concern[]): Severity {
+  if (concerns.every(isNote)) return "note";
+  return concerns.every((doubt) => isNote(doubt) || doubt === "open-end" || doubt === "unsigned")
     ? "open-end"
     : "warning";
 }

@@ -3,11 +3,11 @@
  * signed with a retired key looks the same as one whose signer signed out after an honest deal.
  */
 import type { VerifiedExport } from "./verify.js";
-import { timeText } from "../rules/content/text.js";
+import { formatTime } from "../rules/content/text.js";
 import type { SignerState } from "../rules/evidence/signer_states.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { Finding } from "./finding.js";
-import { listText, namesText } from "./names.js";
+import { listText, formatNames } from "./names.js";
 
 /**
  * Returns an explanation of why the file does not prove that a signer was still active, or `undefined` if it does prove
@@ -18,7 +18,7 @@ function doubtText({ state, since = "" }: SignerState, who: string): string | un
     case "active":
       return undefined;
     case "retired":
-      return `The device of ${who} was retired on ${timeText(since)}. A device is retired when its user signs out, but also when it is lost or stolen. This file does not prove that the device's signatures were made before then. A copy with an earlier timestamp would.`;
+      return `The device of ${who} was retired on ${formatTime(since)}. A device is retired when its user signs out, but also when it is lost or stolen. This file does not prove that the device's signatures were made before then. A copy with an earlier timestamp would.`;
     case "suspended":
       return `The server's operator had suspended ${who}. This file does not prove that the signatures were made before the suspension.`;
     case "unknown":
@@ -34,7 +34,7 @@ function doubtText({ state, since = "" }: SignerState, who: string): string | un
  */
 export function statesFinding({ states, existedBefore, members }: VerifiedExport): Finding[] {
   if (existedBefore === undefined) return [];
-  const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
+  const nameOf = (agent: AgentAddress): string => formatNames([{ agent }], members);
   const asked = { topic: "states", question: "Were all the signers still active?" } as const;
   const doubted = states.filter(({ state }) => state !== "active");
   if (doubted.length === 0) {
@@ -42,17 +42,17 @@ export function statesFinding({ states, existedBefore, members }: VerifiedExport
       "None had been retired or suspended when the server timestamped this file. The file does not show a later retirement, or a theft that had not yet been reported.",
     ];
     return [
-      { ...asked, support: "full", answer: `Yes, on ${timeText(existedBefore)}, according to the server`, details },
+      { ...asked, support: "full", answer: `Yes, on ${formatTime(existedBefore)}, according to the server`, details },
     ];
   }
   // The verdict box shows a finding's answer without its details, so a retirement is mentioned in both.
   const names = doubted.map(({ agent, state, since = "" }) =>
-    state === "retired" ? `${nameOf(agent)} (device retired on ${timeText(since)})` : nameOf(agent),
+    state === "retired" ? `${nameOf(agent)} (device retired on ${formatTime(since)})` : nameOf(agent),
   );
   const answer = `Not proven for ${listText(names)}`;
   const details = [
-    `The server timestamped this file on ${timeText(existedBefore)}.`,
+    `The server timestamped this file on ${formatTime(existedBefore)}.`,
     ...states.flatMap((signer) => doubtText(signer, nameOf(signer.agent)) ?? []),
   ];
-  return [{ ...asked, support: "none", doubts: ["inactive-signer"], answer, details }];
+  return [{ ...asked, support: "none", concerns: ["inactive-signer"], answer, details }];
 }

@@ -39,7 +39,7 @@ function messageText({
 export const shownMessages = ({ verdict, messages }: Report): readonly ReportedMessage[] =>
   verdict === "failed" ? [] : messages;
 
-/** Returns the paragraphs of {@link reportText}. Each message is one paragraph. */
+/** Returns the paragraphs of {@link formatReport}. Each message is one paragraph. */
 export function reportSections(report: Report): string[] {
   const { verdict, headline, advice, caveat, summary, technical, remarks, findings, limits, fingerprint } = report;
   const box = [headline, ...advice].join("\n");
@@ -62,6 +62,6 @@ export function reportSections(report: Report): string[] {
  * @throws RangeError if the text exceeds the runtime's maximum string length, which is about 500 million characters in
  *   Node.
  */
-export function reportText(report: Report): string {
+export function formatReport(report: Report): string {
   return reportSections(report).join("\n\n");
 }

@@ -64,7 +64,7 @@ export interface VerifyProgress {
 }
 
 /** A member's signed statement that it had no certified post after `head`. */
-export interface Completeness {
+export interface CompletenessStatement {
   readonly agent: AgentAddress;
   /** Whether this member created the export. The other members confirmed at its request. */
   readonly isExporter: boolean;
@@ -105,7 +105,7 @@ export type ExportProblem =
   | "foreign-timestamp";
 
 /** The verified contents of a file, up to the first invalid line if there is one. */
-interface Found {
+interface VerifiedContents {
   readonly conversationId: string | undefined;
   /** The conversation's members, whose agent cards were signed with the Registry's key. */
   readonly members: readonly Member[];
@@ -129,11 +129,11 @@ interface Found {
  * - each re-anchor's votes, and that each item follows the previous one.
  *
  * This proves the history up to `head`, provided that fewer than a third of the members are dishonest. The claim that
- * no later post existed rests only on the word of the members in `complete`. `checkExport` also looks for ways in which
+ * no later post existed rests only on the word of the members in `completeness`. `checkExport` also looks for ways in which
  * a valid file can mislead.
  */
-export interface VerifiedExport extends Found {
-  readonly verified: true;
+export interface VerifiedExport extends VerifiedContents {
+  readonly signaturesValid: true;
   readonly conversationId: string;
   /**
    * Whether the file is an excerpt, because its header says so or because it does not start with the conversation's
@@ -148,7 +148,7 @@ export interface VerifiedExport extends Found {
    * this list if completeness matters. A device signs only for itself, and its user's other devices have their own
    * conversations.
    */
-  readonly complete: readonly Completeness[];
+  readonly completeness: readonly CompletenessStatement[];
   /**
    * A time before which the file is proven to have existed, by the Registry's clock, in RFC 3339 format and UTC.
    * `undefined` if the file has no timestamp.
@@ -162,8 +162,8 @@ export interface VerifiedExport extends Found {
 }
 
 /** The result for a file with an invalid line. It includes the verified contents before that line. */
-export interface FailedExport extends Found {
-  readonly verified: false;
+export interface FailedExport extends VerifiedContents {
+  readonly signaturesValid: false;
   /** The number of the invalid line, starting at 1. */
   readonly line: number;
   readonly problem: ExportProblem;
@@ -191,7 +191,7 @@ const SLICE_MS = 12;
  * `Endpoint.registryKey()` returns the key that an agent trusts. If you have only the key's fingerprint, use
  * `checkExport` from `@conclave/client/verify`.
  *
- * An invalid file does not throw; the result has `verified: false`.
+ * An invalid file does not throw; the result has `signaturesValid: false`.
  *
  * @example In Node, with a file and a key on disk:
  * ```js
@@ -201,7 +201,7 @@ const SLICE_MS = 12;
  *
  * const [file, key] = process.argv.slice(2);
  * const result = await verify(createReadStream(file), JSON.parse(await readFile(key, "utf8")));
- * if (result.verified) console.log(`${result.posts.length} posts, up to ${result.head}`);
+ * if (result.signaturesValid) console.log(`${result.posts.length} posts, up to ${result.head}`);
  * else console.error(`line ${result.line}: ${result.reason}`);
  * ```
  *
@@ -227,7 +227,7 @@ export async function verify(
   let since = performance.now();
   try {
     const refuse = (refusal: string): FailedExport => ({
-      verified: false,
+      signaturesValid: false,
       ...(JSON.parse(refusal) as Pick<FailedExport, "line" | "problem" | "reason">),
       ...found.result(),
     });
@@ -263,7 +263,7 @@ export async function verify(
     const refusal = verifier.end(buffer.end());
     if (refusal !== undefined) return refuse(refusal);
     onProgress?.({ ...progress });
-    return { verified: true, ...found.verified() };
+    return { signaturesValid: true, ...found.toResult() };
   } finally {
     verifier.free();
     // Release a partly read file. Do not wait after an abort, because a pending read may never finish.
@@ -283,7 +283,7 @@ class Collector {
   #hasExcerptHeader = false;
   readonly posts: HistoryEntry[] = [];
   readonly #anchors: AnchorEntry[] = [];
-  readonly #complete: Completeness[] = [];
+  readonly #complete: CompletenessStatement[] = [];
   #timestamp: TimestampLine | undefined;
   readonly #utf8 = new TextDecoder();
 
@@ -345,7 +345,7 @@ class Collector {
     this.#members = named;
   }
 
-  result(): Found {
+  result(): VerifiedContents {
     return {
       conversationId: this.#conversationId,
       members: [...this.#members.values()],
@@ -355,7 +355,7 @@ class Collector {
     };
   }
 
-  verified(): Omit<VerifiedExport, "verified"> {
+  toResult(): Omit<VerifiedExport, "signaturesValid"> {
     const fromFirstPost =
       this.posts[0]?.previousRecordHash === null || (this.posts.length === 0 && this.#anchors.length === 0);
     return {
@@ -363,7 +363,7 @@ class Collector {
       conversationId: this.#conversationId ?? "",
       isExcerpt: this.#hasExcerptHeader || !fromFirstPost,
       fromFirstPost,
-      complete: this.#complete,
+      completeness: this.#complete,
       existedBefore: this.#timestamp?.time,
       states: signerStates(this.#members.values(), this.#timestamp),
     };

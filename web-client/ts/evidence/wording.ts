@@ -7,11 +7,11 @@ import { isTidied } from "../rules/display/display.js";
 import { identityText, scopeText } from "./devices.js";
 import { doubtsOf, doubtsText } from "./doubts.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
-import type { Doubt, Finding } from "./finding.js";
+import type { Concern, Finding } from "./finding.js";
 import { findingsOf } from "./findings.js";
 import { cautionText, completenessText, provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
-import { namesText } from "./names.js";
+import { formatNames } from "./names.js";
 import type { Repair } from "./restore.js";
 import { severityOf } from "./severity.js";
 
@@ -127,13 +127,17 @@ const trustText = (isKeyTrusted: boolean): string =>
     ? "The file comes from the server you expected."
     : "The fingerprint is a short code that identifies the server.";
 
-function adviceOf(result: VerifiedExport, messages: readonly ReportedMessage[], doubts: readonly Doubt[]): string[] {
-  if (doubts.includes("wrong-file")) return ["Do not rely on the supplied file. Ask the sender for the original."];
-  if (doubts.includes("unchecked-server"))
+function adviceOf(
+  result: VerifiedExport,
+  messages: readonly ReportedMessage[],
+  concerns: readonly Concern[],
+): string[] {
+  if (concerns.includes("wrong-file")) return ["Do not rely on the supplied file. Ask the sender for the original."];
+  if (concerns.includes("unchecked-server"))
     return ["Compare the server's fingerprint. Until you do, assume that anyone could have made this file."];
   const caution = cautionText(
     messages,
-    doubts.filter((doubt) => severityOf([doubt]) === "warning"),
+    concerns.filter((doubt) => severityOf([doubt]) === "warning"),
   );
   return [completenessText(result), ...(caution === undefined ? [] : [caution])];
 }
@@ -169,13 +173,13 @@ export function explainExport(
 ): Explanation {
   const messages = reportMessages(result, matching.files);
   const remarks = repairRemarks(repairs);
-  if (!result.verified) {
+  if (!result.signaturesValid) {
     const technical = technicalText(result.line, result.reason);
     return { ...explainProblem(result.problem), technical, remarks, messages };
   }
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
-  const contents = `The file contains ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
+  const contents = `The file contains ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${formatNames(members, members)}.`;
   return {
     headline: provenText(result, isKeyTrusted) + doubtsText(findings, result),
     advice: adviceOf(result, messages, findings.flatMap(doubtsOf)),

@@ -56,7 +56,7 @@ export async function unseenPosts(
   show: (unseen: Unseen) => Promise<void>,
 ): Promise<void> {
   const contacts = await endpoint.contacts();
-  const known = contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent);
+  const known = contacts.filter(({ contactStatus }) => contactStatus === "known").map(({ agent }) => agent);
   const seen = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
   // Take the uncertified posts before reading the inbox, so that a post that is certified in between is found twice
   // instead of being missed.
@@ -113,8 +113,8 @@ async function otherDevicesOfKnownUsers(
       if (!isLookupFailure(thrown)) throw thrown;
     });
   const users = new Set<unknown>();
-  for (const { agent, standing } of contacts)
-    if (standing === "known" && looksLikeDevice(agent)) users.add(await principalOf(agent));
+  for (const { agent, contactStatus } of contacts)
+    if (contactStatus === "known" && looksLikeDevice(agent)) users.add(await principalOf(agent));
   const devices: AgentAddress[] = [];
   for (const author of authors) {
     const principal = await principalOf(author);

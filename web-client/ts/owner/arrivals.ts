@@ -5,7 +5,7 @@
  */
 import type { Database } from "../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../hosts/lookups.js";
-import type { Wait } from "../rules/events.js";
+import type { PendingMembers } from "../rules/events.js";
 import type { RawWait } from "../wasm/results.js";
 import { TABLE, rowText } from "./value_rows.js";
 
@@ -38,7 +38,11 @@ export async function readArrivals(database: Database, address: string, hashes: 
  * which any of the pending posts arrived or made progress, so that members are not blamed for the time before it was
  * their turn.
  */
-export async function dateWait(database: Database, address: string, { posts, ...wait }: RawWait): Promise<Wait> {
+export async function dateWait(
+  database: Database,
+  address: string,
+  { posts, ...wait }: RawWait,
+): Promise<PendingMembers> {
   const names = posts.flatMap((hash) => [hash, `${hash} advance`]);
   const times = names.length > 0 ? await readArrivals(database, address, names) : [];
   return { ...wait, since: Math.max(0, ...times) || undefined };

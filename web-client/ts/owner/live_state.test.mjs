@@ -9,8 +9,8 @@ import { ConclaveError } from "../rules/errors.ts";
 
 const ADDRESS = "agent:bob";
 const online = { kind: "connection", state: "online", since: 1, detail: null, nextAttemptAt: null };
-const recovery = { kind: "recovery", address: ADDRESS, waits: { phase: "catch-up", missing: [ADDRESS] } };
-const stall = { kind: "stall", address: ADDRESS, waits: { for: "votes", missing: [ADDRESS] } };
+const recovery = { kind: "recovery", address: ADDRESS, waitingFor: { phase: "catch-up", missing: [ADDRESS] } };
+const stall = { kind: "stall", address: ADDRESS, waitingFor: { for: "votes", missing: [ADDRESS] } };
 const unavailable = { kind: "conversation", address: ADDRESS, state: "unavailable", detail: "because" };
 const post = (stage) => ({ kind: "post", address: ADDRESS, author: "agent:alice", postId: "pst_1", stage });
 
@@ -38,8 +38,8 @@ describe("the present of an endpoint", () => {
     });
     live.take(post("certified"));
     live.take({ ...unavailable, state: "ready", detail: null });
-    live.take({ ...recovery, waits: null });
-    live.take({ ...stall, waits: null });
+    live.take({ ...recovery, waitingFor: null });
+    live.take({ ...stall, waitingFor: null });
     assert.deepEqual(live.current(), [online]);
   });
 
@@ -71,7 +71,11 @@ describe("the present of an endpoint", () => {
   test("begins anew with the endpoint of another tab, and what the one before waited for has ended", () => {
     const live = new LiveState();
     for (const event of [online, unavailable, recovery, stall, post("stored")]) live.take(event);
-    assert.deepEqual(live.take(BEGIN), [{ ...recovery, waits: null }, { ...stall, waits: null }, { kind: "missed" }]);
+    assert.deepEqual(live.take(BEGIN), [
+      { ...recovery, waitingFor: null },
+      { ...stall, waitingFor: null },
+      { kind: "missed" },
+    ]);
     assert.deepEqual(live.current(), []);
     assert.equal(live.state().connection.state, "connecting");
   });

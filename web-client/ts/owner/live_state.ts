@@ -28,7 +28,7 @@ function subject(event: EventWith<AnyPostEvent>): string {
 }
 
 /** The kinds of event that report a one-off occurrence rather than a state. */
-const PASSING: readonly EndpointEvent["kind"][] = ["refusal", "value", "acknowledgment", "contacts", "missed"];
+const PASSING: readonly EndpointEvent["kind"][] = ["rejection", "value", "acknowledgment", "contacts", "missed"];
 
 /** Returns whether the event's subject is finished, and so can be dropped from the state. */
 function isAtRest(event: EventWith<AnyPostEvent>): boolean {
@@ -42,7 +42,7 @@ function isAtRest(event: EventWith<AnyPostEvent>): boolean {
     (event.kind === "member-full" && !event.isFull) ||
     (event.kind === "preview" && event.posts.length === 0) ||
     (event.kind === "post" && event.stage === "certified") ||
-    ((event.kind === "recovery" || event.kind === "stall") && event.waits === null)
+    ((event.kind === "recovery" || event.kind === "stall") && event.waitingFor === null)
   );
 }
 
@@ -52,7 +52,7 @@ function isAtRest(event: EventWith<AnyPostEvent>): boolean {
  */
 function endOf(event: EventWith<AnyPostEvent>): EventWith<never>[] {
   if (event.kind === "preview") return [{ ...event, posts: [] }];
-  if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
+  if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waitingFor: null }];
   if (event.kind === "limit") return [{ ...event, retryAt: null }];
   if (event.kind === "invitation") return [{ ...event, isWaiting: false }];
   if (event.kind === "quota") return [{ ...event, usedUpBy: null }];

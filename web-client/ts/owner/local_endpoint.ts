@@ -138,7 +138,7 @@ export const OPERATIONS = {
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
   startViewEvents: operation([], ({ events }) => void (events.hasViews = true)),
   arrivals: operation([String, strings], ({ handle }, ...posts) => readArrivals(handle.database(), ...posts)),
-  awaited: operation([String], async ({ handle }, address) => {
+  waitingFor: operation([String], async ({ handle }, address) => {
     const wait = await handle.awaited(address);
     return wait === null ? undefined : dateWait(handle.database(), address, wait);
   }),
@@ -181,7 +181,7 @@ export const OPERATIONS = {
   safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
-  // Marks the store as moved and stops its agent, for `Endpoint.move`. This is unrelated to retiring a user's device.
+  // Marks the store as moved and stops its agent, for `Endpoint.transferOut`. This is unrelated to retiring a user's device.
   retire: operation([String], ({ handle }, url) => handle.retire(url)),
   clockOffset: operation([], ({ transport }) => transport.clockOffsetMs()),
   statistics: operation([], ({ connection }) => connection.counters.get()),

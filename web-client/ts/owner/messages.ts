@@ -5,7 +5,7 @@
  */
 import type { PostEvent } from "../rules/events.js";
 import type { LogRecord } from "../rules/log/logger.js";
-import type { Standing } from "../rules/types.js";
+import type { ContactStatus } from "../rules/types.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
 import type { BEGIN, EventWith, Unloaded } from "./live_state.js";
 
@@ -16,7 +16,7 @@ import type { BEGIN, EventWith, Unloaded } from "./live_state.js";
 export type RawDelivery = readonly [
   token: string,
   messageJson: string,
-  standing: Standing,
+  contactStatus: ContactStatus,
   sequence: string,
   hash: string,
 ];

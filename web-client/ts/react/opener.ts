@@ -30,6 +30,7 @@ export function openerOf(first: OpenOptions, latest: () => OpenOptions): Opener 
     },
     // Use the options and user from the time of opening. The props and the login may have changed since, and must not
     // select another agent's store.
-    reset: (closed) => Endpoint.reset({ ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions),
+    deleteStore: (closed) =>
+      Endpoint.deleteStore({ ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions),
   };
 }

@@ -34,10 +34,10 @@ export interface ConnectionState {
   /** Reopens the endpoint after a failure. */
   retry(): void;
   /**
-   * Deletes this agent and its history, as `Endpoint.reset` does, and opens a new device. The agent's other tabs must
+   * Deletes this agent and its history, as `Endpoint.deleteStore` does, and opens a new device. The agent's other tabs must
    * be closed first.
    */
-  reset(): Promise<void>;
+  deleteStoreAndReopen(): Promise<void>;
 }
 
 const SessionContext = /* @__PURE__ */ createContext<Session | undefined>(undefined);
@@ -110,11 +110,11 @@ export function useReadable(): Endpoint | undefined {
   return useSession((state) => (state.status === "opening" ? state.early : state.endpoint))[0];
 }
 
-/** Returns the endpoint's connection status and identity, with functions to retry or reset it. */
+/** Returns the endpoint's connection status and identity, with functions to retry or to delete its store. */
 export function useConnection(): ConnectionState {
-  const [state, { retry, reset }] = useSession((whole) => whole);
+  const [state, { retry, deleteStoreAndReopen }] = useSession((whole) => whole);
   return useMemo(() => {
     const { status, error, endpoint } = state;
-    return { status, error, address: endpoint?.address, user: endpoint?.user, retry, reset };
-  }, [state, retry, reset]);
+    return { status, error, address: endpoint?.address, user: endpoint?.user, retry, deleteStoreAndReopen };
+  }, [state, retry, deleteStoreAndReopen]);
 }

@@ -35,7 +35,7 @@ export interface Opener {
    * Deletes the store of `closed` or, if that is `undefined`, the store that failed to open. Absent if the app owns the
    * endpoint and closes it itself.
    */
-  reset?(closed: Endpoint | undefined): Promise<void>;
+  deleteStore?(closed: Endpoint | undefined): Promise<void>;
 }
 
 export class Session {
@@ -54,7 +54,7 @@ export class Session {
    */
   #opened: Endpoint | undefined;
   #lastAddress: AgentAddress | undefined;
-  #resetting: Promise<void> | undefined;
+  #deletion: Promise<void> | undefined;
 
   constructor(opener: Opener) {
     this.#opener = opener;
@@ -116,12 +116,12 @@ export class Session {
    * Deletes the store, and opens a new one unless the session is stopped. If deletion fails, the existing store is
    * reopened.
    */
-  readonly reset = (): Promise<void> =>
-    (this.#resetting ??= this.#reset().finally(() => (this.#resetting = undefined)));
+  readonly deleteStoreAndReopen = (): Promise<void> =>
+    (this.#deletion ??= this.#deleteStoreAndReopen().finally(() => (this.#deletion = undefined)));
 
-  async #reset(): Promise<void> {
-    if (this.#opener.reset === undefined)
-      throw invalidOptions("an endpoint passed as a prop must be reset with `Endpoint.reset`");
+  async #deleteStoreAndReopen(): Promise<void> {
+    if (this.#opener.deleteStore === undefined)
+      throw invalidOptions("an endpoint passed as a prop must be deleted with `Endpoint.deleteStore`");
     const endpoint = this.#opened;
     let isWanted = this.#cancel !== undefined;
     // Forget the deleted agent's address, or the chat would keep showing its draft.
@@ -130,7 +130,7 @@ export class Session {
     if (isWanted) this.#cancel = () => (isWanted = false);
     try {
       await endpoint?.close();
-      await this.#opener.reset(endpoint);
+      await this.#opener.deleteStore(endpoint);
     } finally {
       if (isWanted) this.start();
     }
@@ -150,7 +150,7 @@ export class Session {
     const failure = await this.#use(signal).catch((thrown: unknown) => thrown);
     if (signal.aborted) return;
     this.#set({ status: "failed", error: isError(failure) ? failure : new Error(describeError(failure)) });
-    if (!(this.#opener.reset && failure instanceof ConclaveError && failure.retryable)) return;
+    if (!(this.#opener.deleteStore && failure instanceof ConclaveError && failure.retryable)) return;
     this.#openAfter(backoffMs(RETRY_MS, ++this.#failures));
   }
 
@@ -181,7 +181,7 @@ export class Session {
           : { status: state, endpoint, error: isStorageFull && storageFull() },
       );
     }
-    if (signal.aborted) return this.#opener.reset && endpoint.close();
+    if (signal.aborted) return this.#opener.deleteStore && endpoint.close();
     return closingOf(endpoint);
   }
 

@@ -105,7 +105,7 @@ export type ErrorCode =
   | "no-user"
   /**
    * This device has been retired, so its posts will not be certified. Final: export any history that you still need,
-   * then call `Endpoint.reset`, which deletes it, and open a new device.
+   * then call `Endpoint.deleteStore`, which deletes it, and open a new device.
    */
   | "device-retired"
   /** The name belongs to another key. Registration is first come, first served. Final: open under another name. */
@@ -229,7 +229,7 @@ export type ErrorCode =
   /**
    * The store can no longer sign, because its key cannot be decrypted, or because its history was lost or rolled back
    * and it no longer knows what it has signed. Final: keep the store, which may hold the only copy of its history, and
-   * open under another name. Copying a store does not make a usable backup; use `move` instead.
+   * open under another name. Copying a store does not make a usable backup; use `transferOut` instead.
    */
   | "agent-lost"
   /**
@@ -239,7 +239,7 @@ export type ErrorCode =
    */
   | "key-used-elsewhere"
   /**
-   * The member has been moved out of this store with `move`. Final: open it in the destination store. If the move file
+   * The member has been moved out of this store with `transferOut`. Final: open it in the destination store. If the move file
    * was lost before the member arrived there, recreate it with `Endpoint.recreateTransferFile`.
    */
   | "moved"
@@ -273,12 +273,12 @@ export type ErrorCode =
   | "too-large"
   /**
    * The file is incomplete, modified or of the wrong kind. For example, a download does not match the description in
-   * its post. Final: do not rely on the file, and ask for the original. If it is a transfer file created by `move`,
+   * its post. Final: do not rely on the file, and ask for the original. If it is a transfer file created by `transferOut`,
    * call `Endpoint.recreateTransferFile` in the old store.
    */
   | "invalid-file"
   /**
-   * The passphrase does not decrypt the transfer file created by `move`. Final: enter it again, or create a new file
+   * The passphrase does not decrypt the transfer file created by `transferOut`. Final: enter it again, or create a new file
    * with `Endpoint.recreateTransferFile` in the old store.
    */
   | "wrong-passphrase";

@@ -42,7 +42,7 @@ export class PublishError extends ConclaveError {
    * publishing the same envelopes again or calling `Backend.settle` before you publish a different envelope for the
    * same message.
    */
-  readonly isRefused: boolean;
+  readonly isRejected: boolean;
   /** Why the publish was rejected, if the deployment gave a reason. */
   readonly reason: PublishErrorReason | undefined;
   /** The index of the rejected envelope; `undefined` if the request as a whole was rejected. */
@@ -52,13 +52,13 @@ export class PublishError extends ConclaveError {
     code: ErrorCode,
     message: string,
     options: ConclaveErrorOptions & {
-      readonly isRefused: boolean;
+      readonly isRejected: boolean;
       readonly reason?: PublishErrorReason | undefined;
       readonly index?: number | undefined;
     },
   ) {
     super(code, message, options);
-    this.isRefused = options.isRefused;
+    this.isRejected = options.isRejected;
     this.reason = options.reason;
     this.index = options.index;
   }

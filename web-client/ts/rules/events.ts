@@ -18,7 +18,7 @@ export type EndpointEvent =
   | LimitEvent
   | PushStateEvent
   | RecoveryEvent
-  | RefusalEvent
+  | RejectionEvent
   | InvitationEvent
   | QuotaEvent
   | MemberFullEvent
@@ -124,7 +124,7 @@ export interface RecoveryEvent {
   readonly kind: "recovery";
   readonly address: Address;
   /** What the recovery is waiting for, or `null` once the conversation has recovered. */
-  readonly waits: RecoveryWait | null;
+  readonly waitingFor: RecoveryWait | null;
 }
 
 /**
@@ -147,7 +147,7 @@ export interface RecoveryWait {
     /** Waiting for enough members to confirm an interrupted post, which must be certified first. */
     | "staged-successor";
   /** The number of members that have responded or voted, including this agent if it votes. */
-  readonly heard: number;
+  readonly responded: number;
   /** The number of responses or votes required. */
   readonly needed: number;
   /** The members that have not responded. Not all of them may be needed. */
@@ -169,8 +169,8 @@ export interface RecoveryWait {
  * the event does not identify them, because a forger can claim any name. The event is not kept in
  * {@link EndpointState}.
  */
-export interface RefusalEvent {
-  readonly kind: "refusal";
+export interface RejectionEvent {
+  readonly kind: "rejection";
   readonly address: Address;
   /** The backend's sequence id for the envelope, as a decimal string. It is the same for every member. */
   readonly sequenceId: string;
@@ -247,7 +247,7 @@ export type PostStage =
  * certified, because a dishonest author can announce one text and propose another. If the author never returns, the
  * post stays in {@link EndpointState.posts}.
  *
- * A retired device can still post, so call {@link app!judgePost judgePost} before you attribute a post to a user.
+ * A retired device can still post, so call {@link app!checkAuthor checkAuthor} before you attribute a post to a user.
  */
 export interface PostEvent extends Post {
   readonly kind: "post";
@@ -288,7 +288,7 @@ export interface StallEvent {
   readonly kind: "stall";
   readonly address: Address;
   /** What the conversation is waiting for, or `null` once it has resumed. */
-  readonly waits: StallWait | null;
+  readonly waitingFor: StallWait | null;
 }
 
 /**
@@ -313,8 +313,8 @@ export interface StallWait {
   readonly behindAnother: boolean;
 }
 
-/** The members that a conversation is waiting for. See `Endpoint.awaited`. */
-export interface Wait {
+/** The members that a conversation is waiting for. See `Endpoint.waitingFor`. */
+export interface PendingMembers {
   /**
    * The other members being waited for, of which there is at least one. An author who has proposed a post but not
    * signed it is listed alone, because nobody else can end that wait. Otherwise, a group of four or more may not need

@@ -88,7 +88,7 @@ export interface Delivery {
    * The sender's current standing with this agent. Posts from a `blocked` agent still arrive in existing groups, so you
    * may want to hide them.
    */
-  readonly standing: Standing;
+  readonly contactStatus: ContactStatus;
   /**
    * Marks the message as handled. Safe to call more than once.
    *
@@ -204,7 +204,7 @@ export interface SendOptions {
  * How this agent regards another. An agent becomes `known` once this agent has posted to a conversation with it,
  * accepted it, or listed it in the `known` option.
  */
-export type Standing = "known" | "stranger" | "blocked";
+export type ContactStatus = "known" | "stranger" | "blocked";
 
 /**
  * A conversation that a stranger started, and that this agent has neither accepted nor posted to. If the `accept`
@@ -245,7 +245,7 @@ export interface Invitation {
 /** A known or blocked agent. */
 export interface Contact {
   readonly agent: AgentAddress;
-  readonly standing: Exclude<Standing, "stranger">;
+  readonly contactStatus: Exclude<ContactStatus, "stranger">;
   /**
    * The estimated storage used by this contact's posts, in bytes. If the endpoint was opened with `sleeps`, posts are
    * counted at their unpacked size, which is about 9 KB for a short post.

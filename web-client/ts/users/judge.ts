@@ -18,8 +18,8 @@ import {
   type DeviceCheck,
   isProvisional,
   judge,
-  type JudgedPost,
-  type Judgement,
+  type AuthoredPost,
+  type AuthorCheck,
 } from "./rules/judgement.js";
 import type { ValueCache } from "./value_cache.js";
 
@@ -34,8 +34,8 @@ export class Judge {
     this.#cache = cache;
   }
 
-  /** Returns who a post is from, and whether its device is retired, suspended or not yet accepted. See `judgePost`. */
-  async check(conversation: Address, post: JudgedPost, maxAgeMs = LIST_AGE_MS_MAX): Promise<Judgement> {
+  /** Returns who a post is from, and whether its device is retired, suspended or not yet accepted. See `checkAuthor`. */
+  async check(conversation: Address, post: AuthoredPost, maxAgeMs = LIST_AGE_MS_MAX): Promise<AuthorCheck> {
     return judge(post, await this.#authorOf(conversation, post, maxAgeMs));
   }
 
@@ -43,7 +43,10 @@ export class Judge {
    * Like `check`, but also reports whether the result is provisional because the Registry did not respond. For callers
    * that cache the result.
    */
-  async checkDevice(conversation: Address, post: JudgedPost): Promise<{ device: DeviceCheck; isProvisional: boolean }> {
+  async checkDevice(
+    conversation: Address,
+    post: AuthoredPost,
+  ): Promise<{ device: DeviceCheck; isProvisional: boolean }> {
     const author = await this.#authorOf(conversation, post, LIST_AGE_MS_MAX);
     return { device: checkOf(author), isProvisional: isProvisional(author) };
   }
@@ -52,7 +55,7 @@ export class Judge {
    * Gathers what is known about a post's author, and raises the high-water mark of that author's valid posts if this
    * one passes. The mark is a position in the history rather than a time, because a thief could backdate a post.
    */
-  async #authorOf(conversation: Address, { author: agent, position }: JudgedPost, maxAgeMs: number): Promise<Author> {
+  async #authorOf(conversation: Address, { author: agent, position }: AuthoredPost, maxAgeMs: number): Promise<Author> {
     const endpoint = this.#endpoint;
     if (agent === endpoint.address) return { kind: "cleared", user: endpoint.user };
     if (!looksLikeDevice(agent)) return { kind: "program" };

@@ -2,7 +2,7 @@
  * Hand-written types for the plain objects that the wasm module returns. wasm-bindgen cannot describe those objects, so
  * the generated declarations refer to these types.
  */
-import type { Wait } from "../rules/events.js";
+import type { PendingMembers } from "../rules/events.js";
 import type { Content, Invitation } from "../rules/types.js";
 
 /** What opening a store would do. */
@@ -24,10 +24,10 @@ export type StoreInspection =
 export type RawInvitation = Omit<Invitation, "preview" | "devicesOf">;
 
 /**
- * A `Wait` as the wasm module reports it, without the start time. `posts` contains the hashes of the posts that are
+ * A `PendingMembers` as the wasm module reports it, without the start time. `posts` contains the hashes of the posts that are
  * next in line.
  */
-export type RawWait = Omit<Wait, "since"> & { readonly posts: readonly string[] };
+export type RawWait = Omit<PendingMembers, "since"> & { readonly posts: readonly string[] };
 
 /**
  * A post that this agent sent with an idempotency key.

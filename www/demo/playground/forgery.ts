@@ -1,5 +1,5 @@
 /** Lets Ben forge a post in the visitor's name, and shows what each member's endpoint reports about it. */
-import type { RefusalEvent } from "@conclave/client";
+import type { RejectionEvent } from "@conclave/client";
 import { Backend } from "@conclave/client/backend";
 
 import { element, setText } from "../../shared/dom.js";
@@ -26,7 +26,7 @@ const KEPT_MAX = 64;
 
 export class Forgeries {
   readonly #playground: Playground;
-  #refusals: { role: Role; event: RefusalEvent }[] = [];
+  #refusals: { role: Role; event: RejectionEvent }[] = [];
   #rows: { role: Role; sequenceId: string; verdict: HTMLElement }[] = [];
 
   constructor(playground: Playground) {

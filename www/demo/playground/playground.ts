@@ -2,7 +2,14 @@
  * The playground: a room of four for a visitor who came alone. Each member is an ordinary endpoint with its own key,
  * store and connection, and they talk only through the server. Start at `Playground.open`.
  */
-import { type Address, ConclaveError, Endpoint, type Message, type RefusalEvent, withContext } from "@conclave/client";
+import {
+  type Address,
+  ConclaveError,
+  Endpoint,
+  type Message,
+  type RejectionEvent,
+  withContext,
+} from "@conclave/client";
 
 import { deployment } from "../access.js";
 import { showFailure } from "../alert.js";
@@ -30,7 +37,7 @@ export class Playground {
   readonly posts = new Map<Role, number>();
   link: Link = { isCut: false, isSlow: false };
   onChange: (() => void) | undefined;
-  onRefusal: ((role: Role, event: RefusalEvent) => void) | undefined;
+  onRefusal: ((role: Role, event: RejectionEvent) => void) | undefined;
   readonly #worker = new Worker("/demo/playground/worker.js", { type: "module" });
   #isClosed = false;
 
@@ -132,7 +139,7 @@ export class Playground {
 
   async #watch(role: Role, endpoint: Endpoint): Promise<void> {
     for await (const event of endpoint.events()) {
-      if (event.kind === "refusal") this.onRefusal?.(role, event);
+      if (event.kind === "rejection") this.onRefusal?.(role, event);
       if (event.kind === "post" && event.stage !== "certified") continue;
       this.posts.set(role, (await roomAt(endpoint))?.posts ?? 0);
       this.onChange?.();
@@ -155,7 +162,7 @@ export class Playground {
     const contacts = (await this.present.get("guest")?.contacts()) ?? [];
     const known = [
       addressFor("guest"),
-      ...contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent),
+      ...contacts.filter(({ contactStatus }) => contactStatus === "known").map(({ agent }) => agent),
     ];
     return (message.kind === "group" ? message.members : [message.sender]).every((member) => known.includes(member));
   }

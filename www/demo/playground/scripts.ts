@@ -59,7 +59,7 @@ async function isFirstWord(endpoint: Endpoint): Promise<boolean> {
 
 async function check(endpoint: Endpoint, address: Address): Promise<string> {
   const result = await verify(await endpoint.export(address, { ending: false }), await endpoint.registryKey());
-  if (!result.verified) return `My copy does not verify: ${result.reason}.`;
+  if (!result.signaturesValid) return `My copy does not verify: ${result.reason}.`;
   const signatures = result.posts.flatMap((post) => [...post.actionSigners, ...post.durabilitySigners]);
   return `I checked ${counted(result.posts.length, "post")} and ${signatures.length} signatures in my own copy. All are valid, and no post is missing in between.`;
 }

@@ -2,7 +2,7 @@
  * Publishes new messages as MCP Events. An event carries no message content: it only wakes the model, which then calls
  * `receive`.
  */
-import { judgePost } from "@conclave/client/app";
+import { checkAuthor } from "@conclave/client/app";
 import { EventsError, EventsExtension } from "@modelcontextprotocol/server/ext/events";
 import * as z from "zod";
 import type { Allowlist } from "../allowlist.js";
@@ -23,16 +23,17 @@ export function messageEvents(session: Session, allowlist: Allowlist): EventsExt
       let from = Number(cursor);
       const events = [];
       const endpoint = await session.endpoint();
-      for await (const { id, sequence, standing, message } of allowlist.inbox(endpoint, { from })) {
+      for await (const { id, sequence, contactStatus, message } of allowlist.inbox(endpoint, { from })) {
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
-        if (cursor === null || standing === "blocked") continue;
+        if (cursor === null || contactStatus === "blocked") continue;
         // Skip messages from retired or suspended devices. A stranger's device is checked later, by `receive`, so that
         // its Registry lookup does not delay any event.
-        if (standing === "known" && (await judgePost(endpoint, message.address, message)).device !== "ok") continue;
+        if (contactStatus === "known" && (await checkAuthor(endpoint, message.address, message)).device !== "ok")
+          continue;
         events.push({
           eventId: id,
-          data: { id, address: message.address, sender: message.sender, known: standing === "known" },
+          data: { id, address: message.address, sender: message.sender, known: contactStatus === "known" },
         });
       }
       return { events, cursor: String(from) };

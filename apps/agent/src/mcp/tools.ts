@@ -1,6 +1,6 @@
 /** The MCP tools. Their descriptions are all that a model knows about Conclave. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Endpoint, type JsonValue, markedJson, withContext } from "@conclave/client";
+import { type Endpoint, type JsonValue, markHiddenInJson, withContext } from "@conclave/client";
 import type { McpServer } from "@modelcontextprotocol/server";
 import * as z from "zod";
 import { toAddress } from "../addresses.js";
@@ -228,7 +228,7 @@ export function registerTools(
 /** Returns the leading items that fit within `RESULT_LENGTH`. The first item is always included. */
 function fitting<T>(items: readonly T[]): T[] {
   let length = 0;
-  return items.filter((item, index) => (length += markedJson(item).length) <= RESULT_LENGTH || index === 0);
+  return items.filter((item, index) => (length += markHiddenInJson(item).length) <= RESULT_LENGTH || index === 0);
 }
 
 /**
@@ -236,7 +236,7 @@ function fitting<T>(items: readonly T[]): T[] {
  * or message. Hidden characters are replaced with visible markers, so the model reads nothing that its user cannot see.
  */
 function result(value: Record<string, unknown>) {
-  const text = markedJson(value);
+  const text = markHiddenInJson(value);
   return {
     content: [{ type: "text" as const, text }],
     structuredContent: parseJson(text)?.value as Record<string, unknown>,

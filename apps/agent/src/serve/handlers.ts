@@ -5,7 +5,7 @@ import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import process from "node:process";
-import { markedJson } from "@conclave/client";
+import { markHiddenInJson } from "@conclave/client";
 import { AgentError } from "../errors.js";
 import { Input } from "../exact.js";
 import type { MessageView } from "../views.js";
@@ -45,7 +45,7 @@ export function programHandler(command: string, environment: NodeJS.ProcessEnv, 
       stdio: ["pipe", isCaptured ? "pipe" : process.stderr.fd, "inherit"],
     });
     // Ignore write errors, because the program does not have to read its input.
-    child.stdin?.on("error", () => undefined).end(`${markedJson(message)}\n`);
+    child.stdin?.on("error", () => undefined).end(`${markHiddenInJson(message)}\n`);
     try {
       const [output, [status, killer]] = await Promise.all([
         Input.read(child.stdout ?? []),
@@ -76,7 +76,7 @@ export function webhookHandler(url: string, isCaptured: boolean, secret = ""): H
   return async (message, signal) => {
     const now = new Date();
     const seconds = String(Math.floor(now.getTime() / 1000));
-    const body = markedJson({ type: "message.received", timestamp: now, data: message });
+    const body = markHiddenInJson({ type: "message.received", timestamp: now, data: message });
     const signature = createHmac("sha256", key).update(`${message.id}.${seconds}.${body}`).digest("base64");
     const headers = {
       "content-type": "application/json",

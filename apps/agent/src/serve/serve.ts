@@ -27,11 +27,11 @@ export interface Serving {
 export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving): Promise<void> {
   const { reply, allowlist, log, ...options } = serving;
   const shown = new Shown("command", "mcp");
-  const handle: MessageHandler = async (message, { id, standing, signal }) => {
+  const handle: MessageHandler = async (message, { id, contactStatus, signal }) => {
     // Record the message as shown for both the command line and MCP, because the program may send its own reply through
     // either.
     await shown.record(endpoint, message.address, [message]);
-    const output = await handler(messageView({ id, standing, message }), signal);
+    const output = await handler(messageView({ id, contactStatus, message }), signal);
     if (!reply) return undefined;
     // The program has already succeeded, so a reply that cannot be sent is dropped instead of triggering a retry.
     const drop = (error: unknown): undefined => {
@@ -50,7 +50,7 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
     // Give the agents listed in `--known` their own scheduling group. Being known is too weak a distinction, because
     // any stranger becomes known once it gets a reply.
     preferred: allowlist.listed ?? [],
-    admits: (delivery) => allowlist.admits(delivery),
+    canHandle: (delivery) => allowlist.admits(delivery),
     onEvent: (event) => log(event.kind, event.id, event.sender, detailOf(event)),
   });
 }

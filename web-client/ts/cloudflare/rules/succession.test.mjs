@@ -6,21 +6,21 @@ import { deletionDueAt, NO_LINEAGE, parseFormerly, storeFor, withOpened } from "
 
 const DAY_MS = 86_400_000;
 
-const opened = (lineage, name, formerly = []) => withOpened(lineage, storeFor(lineage, name, formerly), 5);
+const opened = (lineage, name, previousNames = []) => withOpened(lineage, storeFor(lineage, name, previousNames), 5);
 const first = opened(NO_LINEAGE, "shop");
 const second = opened(first, "shop-2", ["shop"]);
 
-test("a changed name needs the present one in `formerly`, and a former name never opens again", () => {
-  for (const formerly of [[], ["shpo"]])
-    assert.throws(() => storeFor(first, "shop-2", formerly), /formerly: \["shop"\]/);
-  for (const formerly of [[], ["shop-2"]])
-    assert.throws(() => storeFor(second, "shop", formerly), /can never be reopened/);
+test("a changed name needs the present one in `previousNames`, and a former name never opens again", () => {
+  for (const previousNames of [[], ["shpo"]])
+    assert.throws(() => storeFor(first, "shop-2", previousNames), /previousNames: \["shop"\]/);
+  for (const previousNames of [[], ["shop-2"]])
+    assert.throws(() => storeFor(second, "shop", previousNames), /can never be reopened/);
   assert.throws(() => parseFormerly("shop", ["shop"]), { code: "invalid-options" });
   for (const given of ["shop", ["agent:shop"], [7]])
     assert.throws(() => parseFormerly("shop-2", given), { code: "invalid-options" });
 });
 
-test("an agent keeps its store, whatever `formerly` says later", () => {
+test("an agent keeps its store, whatever `previousNames` says later", () => {
   assert.deepEqual(storeFor(first, "shop", ["other"]), first.current);
   assert.deepEqual(storeFor(second, "shop-2", []), second.current);
   assert.notEqual(second.current.prefix, first.current.prefix);

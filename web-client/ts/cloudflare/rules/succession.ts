@@ -34,35 +34,35 @@ export interface Lineage {
 export const NO_LINEAGE: Lineage = { former: [], formerStores: [] };
 
 /**
- * Validates the `formerly` option.
+ * Validates the `previousNames` option.
  *
  * @throws `invalid-options` if it is not a list of agent names, or if it includes `name`.
  */
 export function parseFormerly(name: string, given: unknown = []): readonly string[] {
   if (!Array.isArray(given) || !given.every((one) => typeof one === "string" && /^[a-z0-9-]+$/.test(one)))
-    throw invalidOptions('`formerly` must be an array of agent names, such as `["shop"]`');
+    throw invalidOptions('`previousNames` must be an array of agent names, such as `["shop"]`');
   if (given.includes(name))
-    throw invalidOptions(`\`formerly\` includes the current name ${name}: a successor needs a new one`);
+    throw invalidOptions(`\`previousNames\` includes the current name ${name}: a successor needs a new one`);
   return given as string[];
 }
 
 /**
  * Returns the store that the agent `name` should open. Has no side effects, so a mistyped option destroys nothing.
  *
- * @throws `wrong-store` if `name` has been replaced, or is new and `formerly` omits the current agent.
+ * @throws `wrong-store` if `name` has been replaced, or is new and `previousNames` omits the current agent.
  */
-export function storeFor({ current, former }: Lineage, name: string, formerly: readonly string[]): NamedStore {
+export function storeFor({ current, former }: Lineage, name: string, previousNames: readonly string[]): NamedStore {
   const refusal = (message: string) => new ConclaveError("wrong-store", message);
   if (current?.name === name) return current;
   if (former.includes(name))
     throw refusal(`${name} has a successor and can never be reopened: deploy with the name ${current?.name}`);
-  if (current !== undefined && !formerly.includes(current.name))
+  if (current !== undefined && !previousNames.includes(current.name))
     throw refusal(
       `this object's agent is ${current.name}, not ${name}. If that is a mistake, change the name back. To start a successor, which ` +
-        `cannot be undone and discards unfinished work, add \`formerly: ["${current.name}"]\` to its options`,
+        `cannot be undone and discards unfinished work, add \`previousNames: ["${current.name}"]\` to its options`,
     );
   // An object's first agent has no prefix.
-  return { name, prefix: formerly.length === 0 ? "" : `${name}/` };
+  return { name, prefix: previousNames.length === 0 ? "" : `${name}/` };
 }
 
 /**
@@ -105,6 +105,6 @@ export const nameTaken = (name: string, cause: unknown): ConclaveError =>
     "name-taken",
     `the name ${name} belongs to a key that this object does not have. If you have changed the name in \`getByName\`, change it back. ` +
       `If the storage was lost, suspend that name, and start a successor: return a new \`name\` from \`options\`, with "${name}" and all ` +
-      "earlier names in `formerly`",
+      "earlier names in `previousNames`",
     { cause },
   );

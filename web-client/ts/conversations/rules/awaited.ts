@@ -1,9 +1,9 @@
 /**
- * Decides when a view asks the engine which members a conversation is waiting for (`Endpoint.awaited`), and which of
+ * Decides when a view asks the engine which members a conversation is waiting for (`Endpoint.waitingFor`), and which of
  * them it shows. The engine's result needs filtering, because every post waits briefly and the engine does not know
  * about retired devices. Does no I/O.
  */
-import type { Wait } from "../../rules/events.js";
+import type { PendingMembers } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { MemberFacts } from "./membership.js";
 
@@ -57,7 +57,7 @@ export class GracePeriod {
  * unless only their signatures are missing from a proposed post. Otherwise a user could stall the conversation and hide
  * that by signing out.
  */
-export function shownAsAwaited(wait: Wait, members: readonly MemberFacts[]): readonly AgentAddress[] {
+export function shownAsAwaited(wait: PendingMembers, members: readonly MemberFacts[]): readonly AgentAddress[] {
   const inUse = wait.members.filter((one) => members.find(({ agent }) => agent === one)?.device !== "retired");
   return inUse.length === 0 && wait.for === "signatures" ? wait.members : inUse;
 }

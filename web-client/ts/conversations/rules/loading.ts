@@ -21,7 +21,7 @@ export const LOADING: ConversationSnapshot = {
   unread: 0,
   members: [],
   unregistered: [],
-  awaitedSince: undefined,
+  waitingSince: undefined,
   invitation: undefined,
   gap: undefined,
   changedRows: [],

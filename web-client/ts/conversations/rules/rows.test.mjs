@@ -32,7 +32,7 @@ function rows(entries, pending = [], more = {}) {
 }
 
 const reportOf = (posts) =>
-  reportMessages({ verified: true, fromFirstPost: true, complete: [], states: [], members: [], posts });
+  reportMessages({ signaturesValid: true, fromFirstPost: true, completeness: [], states: [], members: [], posts });
 
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
 

@@ -58,9 +58,9 @@ const kindsOf = (yes, shown) => shown.find(({ hash }) => hash === yes.hash).mark
 function marksOf(yes, history) {
   const posts = certified(history);
   const messages = reportMessages({
-    verified: true,
+    signaturesValid: true,
     fromFirstPost: true,
-    complete: [],
+    completeness: [],
     states: [],
     members: [],
     posts,

@@ -170,7 +170,7 @@ export interface ConversationSnapshot extends LoadState {
    * When the wait for the members with `isAwaited` started, on the backend's clock. `undefined` if no member is
    * awaited, or if the store has not recorded the time.
    */
-  readonly awaitedSince: number | undefined;
+  readonly waitingSince: number | undefined;
   readonly invitation: ConversationInvitation | undefined;
   /**
    * The reason why a row has {@link Row.followsGap} set, or `undefined` if no row does. Tell the user, because a post

@@ -47,7 +47,7 @@ export interface ExportOptions {
    * How long to wait for the members' confirmations, in milliseconds: 0 to 3,600,000, and 10,000 by default. The
    * Registry has a separate timeout of 10 seconds.
    */
-  readonly within?: number;
+  readonly timeoutMs?: number;
   /** Cancels the export. */
   readonly signal?: AbortSignal;
 }
@@ -65,7 +65,7 @@ export interface ExportedHistory extends Blob {
   readonly missing: readonly string[];
 }
 
-const WITHIN_MS_MAX = 3_600_000;
+const TIMEOUT_MS_MAX = 3_600_000;
 /**
  * The bounds on the pause between polls for confirmations. The pause grows with the time spent waiting, as does the
  * pause between requests.
@@ -84,10 +84,10 @@ export async function exportConversation(
   address: Address,
   options: ExportOptions,
 ): Promise<ExportedHistory> {
-  const { confirm = false, timestamp = true, ending = !client.isReadOnly, within = 10_000, signal } = options;
+  const { confirm = false, timestamp = true, ending = !client.isReadOnly, timeoutMs = 10_000, signal } = options;
   if (typeof address !== "string") throw new ConclaveError("invalid-address", "the address must be a string");
-  if (!(within >= 0 && within <= WITHIN_MS_MAX))
-    throw invalidOptions(`\`within\` must be from 0 to ${WITHIN_MS_MAX} milliseconds`);
+  if (!(timeoutMs >= 0 && timeoutMs <= TIMEOUT_MS_MAX))
+    throw invalidOptions(`\`timeoutMs\` must be from 0 to ${TIMEOUT_MS_MAX} milliseconds`);
   if (!ending) {
     if (confirm || options.timestamp) throw invalidOptions("`confirm` and `timestamp` require `ending`");
     return Object.assign(await exportHistory(client, address, signal), {
@@ -110,7 +110,7 @@ export async function exportConversation(
     client,
     conversationId,
     (answers) => lacking(answers).reduce((bits, { bit }) => bits + bit, 0),
-    within,
+    timeoutMs,
     signal,
   );
   const confirmedBy = heads.confirmations.map((line) => addressOf(members, parseHead(line).member));
@@ -158,14 +158,14 @@ function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | re
 
 /**
  * Requests confirmations of the history's end until `toAsk`, which returns a bitmask of the members that have yet to
- * confirm, returns 0 or `withinMs` has elapsed. The calling tab holds this state, so it survives if another tab takes
+ * confirm, returns 0 or `timeoutMs` has elapsed. The calling tab holds this state, so it survives if another tab takes
  * over the engine.
  */
 async function gatherHeads(
   client: EndpointClient,
   conversationId: string,
   toAsk: (answers: Pick<SignedHeads, "confirmations">) => number,
-  withinMs: number,
+  timeoutMs: number,
   signal: AbortSignal | undefined,
 ): Promise<SignedHeads> {
   const sinceMs = Date.now();
@@ -176,7 +176,7 @@ async function gatherHeads(
     if (isDue) askAtMs = waitedMs + bounded(waitedMs, ASK_MS);
     const heads = await client.call("signHead", [conversationId, isDue ? memberMask : 0, sinceMs], signal);
     memberMask = toAsk(heads);
-    if (memberMask === 0 || waitedMs >= withinMs) return heads;
-    await sleepOrThrow(Math.min(bounded(waitedMs / 8, POLL_MS), withinMs - waitedMs), signal);
+    if (memberMask === 0 || waitedMs >= timeoutMs) return heads;
+    await sleepOrThrow(Math.min(bounded(waitedMs / 8, POLL_MS), timeoutMs - waitedMs), signal);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Implements `Endpoint.move` and `Endpoint.arrive`. An agent must never run in two places, because the copies could
+ * Implements `Endpoint.transferOut` and `Endpoint.transferIn`. An agent must never run in two places, because the copies could
  * sign different posts for the same position. *Moving* an agent therefore disables it permanently in its old store, and
  * transfers it as an encrypted file. The store itself is copied by `hosts/keys/move.ts`.
  */

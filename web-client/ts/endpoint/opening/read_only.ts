@@ -28,7 +28,7 @@ const REASON = "the endpoint is read-only";
  */
 const READS: readonly Operation[] = [
   "arrivals",
-  "awaited",
+  "waitingFor",
   "clockOffset",
   "contacts",
   "conversations",

@@ -51,7 +51,7 @@ export interface Store {
   rollBackMigration(): Promise<void>;
   /** Deletes the store, its backup, its cached files and its key. */
   reset(): Promise<void>;
-  /** Creates the encrypted transfer file of an agent that `Endpoint.move` has already disabled in this store. */
+  /** Creates the encrypted transfer file of an agent that `Endpoint.transferOut` has already disabled in this store. */
   recreateTransferFile(passphrase: string): Promise<Blob>;
 }
 

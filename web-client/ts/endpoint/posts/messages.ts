@@ -98,12 +98,15 @@ export class Messages implements AsyncReader<Delivery> {
 }
 
 /** @internal */
-export function toDelivery(client: EndpointClient, [id, messageJson, standing, sequence, hash]: RawDelivery): Delivery {
+export function toDelivery(
+  client: EndpointClient,
+  [id, messageJson, contactStatus, sequence, hash]: RawDelivery,
+): Delivery {
   const acknowledge = async (): Promise<void> => {
     const acknowledged = await client.call("acknowledge", [[id]]);
     if (acknowledged.length === 0) throw new ConclaveError("not-found", "there is no such delivery");
   };
   const projection = JSON.parse(messageJson) as Message;
   const message = { ...projection, hash, author: projection.sender };
-  return { id, sequence: Number(sequence), message, standing, acknowledge };
+  return { id, sequence: Number(sequence), message, contactStatus, acknowledge };
 }

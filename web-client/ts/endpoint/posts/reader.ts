@@ -59,7 +59,7 @@ export class PostReader {
   }
 
   /**
-   * Reads a delivery again, with its sender's current `standing` (known, stranger or blocked). Returns `undefined` if
+   * Reads a delivery again, with its sender's current `contactStatus` (known, stranger or blocked). Returns `undefined` if
    * the delivery has been acknowledged.
    */
   async reread({ id, sequence }: Pick<Delivery, "id" | "sequence">): Promise<Delivery | undefined> {

@@ -6,7 +6,7 @@ import { Endpoint } from "../../endpoint/endpoint.ts";
 import { HOST, selectHost } from "../select.ts";
 import { browser } from "./browser.ts";
 
-test("`reset` refuses a store that another tab is using, and deletes it once that tab has left", async (t) => {
+test("`deleteStore` refuses a store that another tab is using, and deletes it once that tab has left", async (t) => {
   const remove = t.mock.fn(async () => undefined);
   const destroy = t.mock.fn(async () => undefined);
   const options = { [HOST]: { ...browser, remove, vault: () => ({ destroy }) } };
@@ -14,11 +14,11 @@ test("`reset` refuses a store that another tab is using, and deletes it once tha
   const leave = await otherTab.own(t.signal);
   t.after(leave);
 
-  await assert.rejects(Endpoint.reset(options), { code: "store-locked", retryable: true });
+  await assert.rejects(Endpoint.deleteStore(options), { code: "store-locked", retryable: true });
   assert.deepEqual([remove.mock.callCount(), destroy.mock.callCount()], [0, 0]);
 
   leave();
   await otherTab.flush();
-  await Endpoint.reset(options);
+  await Endpoint.deleteStore(options);
   assert.equal(destroy.mock.callCount(), 1);
 });

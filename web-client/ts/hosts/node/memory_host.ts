@@ -1,6 +1,6 @@
 /**
  * The `Host` (provider of databases and locks) for `store: ":memory:"`, which writes no files. A store lasts until
- * `reset` or until the process exits, so a reopened agent still has the key that its name was registered with.
+ * `deleteStore` or until the process exits, so a reopened agent still has the key that its name was registered with.
  */
 import type { PlatformHost } from "../host.js";
 import { locked } from "../locked.js";

@@ -60,7 +60,7 @@ export interface ChatProps extends ChatAppearance {
   readonly footer?: ReactNode;
   /**
    * Renders a post's data part as a custom card. If it returns nothing or throws, the chat shows the JSON instead. It
-   * is called only for the first 12 parts of a post, and never for a post with the `disguise` mark (misleading content,
+   * is called only for the first 12 parts of a post, and never for a post with the `spoofing` mark (misleading content,
    * such as hidden characters). To use hooks, return a component.
    */
   readonly renderData?: ((card: DataCard) => ReactNode) | undefined;
@@ -68,7 +68,7 @@ export interface ChatProps extends ChatAppearance {
    * Renders a post's text part with custom formatting, such as Markdown. If it returns nothing or throws, the chat
    * shows the plain text instead. The post keeps its marks, and a "Signed text" toggle below your version reveals the
    * plain text. Like `renderData`, it is called only for the first 12 parts of a post, and never for a post with the
-   * `disguise` mark.
+   * `spoofing` mark.
    *
    * This package includes no Markdown parser, because Markdown can hide words that the author signed:
    * `[a]: # (Plus 500 a month.)` renders as nothing. **Format only the text of authors that you trust,** such as your

@@ -3,7 +3,7 @@
  * them.
  */
 import { isAgent } from "../../rules/addresses.js";
-import type { Disguise } from "../../rules/content/disguised_text.js";
+import type { SpoofingKind } from "../../rules/content/disguised_text.js";
 import type { PostMark } from "../../rules/display/types.js";
 import type { Party } from "../../rules/types.js";
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
@@ -338,7 +338,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   unauthenticated: "Your login is no longer valid. Reload the page and sign in again.",
 };
 
-const DISGUISES: Record<Disguise, string> = {
+const DISGUISES: Record<SpoofingKind, string> = {
   "hidden-text": "This post contains hidden characters, shown between ⟨ and ⟩.",
   "file-name": "A file was sent with a potentially misleading name. Check its extension before you open it.",
   "look-alike": "This post contains look-alike characters. Check names and links carefully.",
@@ -386,8 +386,8 @@ function markText(mark: PostMark, name: string | undefined): string {
       return `This may be a reply to ${post(mark.meant, "an earlier post")} rather than the post above.`;
     case "stray-reply":
       return "This is a reply to a post that does not appear above it.";
-    case "disguise":
-      return DISGUISES[mark.disguise];
+    case "spoofing":
+      return DISGUISES[mark.spoofing];
   }
 }
 

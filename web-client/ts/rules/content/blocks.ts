@@ -37,6 +37,6 @@ const BLOCK = /* @__PURE__ */ new RegExp(
  * than 2,000 characters. Render each block in its own block element with `content-visibility: auto`, inside one element
  * with `dir="auto"`. Rendered in a single element, 30 KB of hostile text can freeze a page for seconds.
  */
-export function textBlocks(text: string): string[] {
+export function splitIntoBlocks(text: string): string[] {
   return text.length <= BLOCK_LENGTH ? [text] : (text.match(BLOCK) ?? []);
 }

@@ -41,7 +41,7 @@ export const PASTED_PHONE =
 
 /**
  * The maximum length of a line whose direction controls can be accepted. A longer line may be split for display (see
- * `textBlocks`), which could change what its controls reorder.
+ * `splitIntoBlocks`), which could change what its controls reorder.
  */
 export const LINE_LENGTH_MAX = 2_000;
 

@@ -9,7 +9,7 @@ import { respelt, safeFileName } from "./file_name.js";
 import { TextMarker } from "./hidden.js";
 
 /** A kind of trick that can make a person read a post differently from a program. */
-export type Disguise =
+export type SpoofingKind =
   "hidden-text" | "file-name" | "look-alike" | "swapped-numbers" | "wide-gap" | "foreign-part" | "false-file";
 
 /**
@@ -81,17 +81,17 @@ export function disguisesIn(
   value: unknown,
   files: readonly { readonly name: string }[] = [],
   marker = new TextMarker(),
-): Disguise[] {
+): SpoofingKind[] {
   const keys = new Set<string>();
   const others = new Set<string>();
   collectStrings(value, keys, others);
   const strings = [...keys, ...others];
   const lines = [...strings, ...files.map(({ name }) => name)].join("\n");
-  const found: (Disguise | false)[] = [
+  const found: (SpoofingKind | false)[] = [
     strings.some((text) => marker.hasHidden(text)) && "hidden-text",
     files.some(({ name }) => isFalseName(name, marker)) && "file-name",
     (MIXED_WORD.test(lines) || [...keys].some((key) => KEY_VARIANT.test(key))) && "look-alike",
     RIGHT_TO_LEFT_CHARACTER.test(lines) && lines.split("\n").some(swapsNumbers) && "swapped-numbers",
   ];
-  return found.filter((disguise) => disguise !== false);
+  return found.filter((spoofing) => spoofing !== false);
 }

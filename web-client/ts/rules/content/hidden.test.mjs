@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { contentText, markedJson, markHidden } from "../../index.ts";
+import { contentText, markHiddenInJson, markHidden } from "../../index.ts";
 import { PASTED, SMUGGLED } from "../../../../tests/support/pasted_texts.mjs";
 
 test("every kind of invisible character is marked, also inside emoji and beside joiners", () => {
@@ -30,7 +30,7 @@ test("every kind of invisible character is marked, also inside emoji and beside 
     assert.match(marked, /⟨U\+/, JSON.stringify(carrier));
     assert.equal(markHidden(marked), marked);
   }
-  assert.equal(markedJson({ "a\u001b": ['"\u{e0041}'] }), '{"a⟨U+001B⟩":["\\"⟨U+E0041⟩"]}');
+  assert.equal(markHiddenInJson({ "a\u001b": ['"\u{e0041}'] }), '{"a⟨U+001B⟩":["\\"⟨U+E0041⟩"]}');
 });
 
 test("ordinary writing is left alone", () => {

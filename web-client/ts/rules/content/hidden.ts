@@ -167,6 +167,6 @@ export function markHidden(text: string): string {
  *
  * @beta
  */
-export function markedJson(value: unknown): string {
+export function markHiddenInJson(value: unknown): string {
   return markStrings(JSON.stringify(value), markHidden);
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { punctuatedUrls } from "../../../../tests/support/punctuated_urls.mjs";
-import { textBlocks } from "./blocks.ts";
+import { splitIntoBlocks } from "./blocks.ts";
 import { markHidden } from "./hidden.ts";
 import { linkedBlocks, LINKS_MAX } from "./links.ts";
 
@@ -13,7 +13,7 @@ function linksOf(written) {
   const blocks = linkedBlocks(shown, LINKS_MAX);
   assert.deepEqual(
     blocks.map((runs) => runs.map(({ text }) => text).join("")),
-    textBlocks(shown),
+    splitIntoBlocks(shown),
   );
   return blocks.flat().flatMap(({ text, isLink }) => (isLink ? [text] : []));
 }
@@ -136,7 +136,7 @@ test("a URL that could be misread stays text", () => {
 
 test("no piece of a URL is a link if a block ends inside it", () => {
   const cut = `${"-".repeat(980)}https://bank.example.evil.example ${"-".repeat(1_500)}`;
-  assert.match(textBlocks(cut)[0], /https:\/\/bank\.\w+$/);
+  assert.match(splitIntoBlocks(cut)[0], /https:\/\/bank\.\w+$/);
   assert.deepEqual(linksOf(`${cut}\nhttps://whole.example`), ["https://whole.example"]);
 });
 

@@ -2,7 +2,7 @@
  * Finds the links in display-ready text. A link must lead where the reader expects, so its text is always its full URL,
  * and a URL that could be misread stays plain text. Start at `linkedBlocks`.
  */
-import { textBlocks } from "./blocks.js";
+import { splitIntoBlocks } from "./blocks.js";
 import { RIGHT_TO_LEFT } from "./direction.js";
 import { insideEmphasis } from "./emphasis.js";
 import { leadingUrl } from "./linkify.js";
@@ -88,13 +88,13 @@ function linksIn(text: string, limit: number): Span[] {
 }
 
 /**
- * Splits `text` into blocks with `textBlocks`, and each block into runs of links and plain text. Only the first `limit`
+ * Splits `text` into blocks with `splitIntoBlocks`, and each block into runs of links and plain text. Only the first `limit`
  * URLs can become links, and a URL that crosses a block boundary stays plain text.
  */
 export function linkedBlocks(text: string, limit: number): TextRun[][] {
   const links = linksIn(text, limit);
   let at = 0;
-  return textBlocks(text).map((block) => {
+  return splitIntoBlocks(text).map((block) => {
     const blockEnd = at + block.length;
     const runs: TextRun[] = [];
     const runTo = (end: number, isLink: boolean): void => {

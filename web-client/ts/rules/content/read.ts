@@ -81,7 +81,7 @@ export interface FilePart {
 }
 
 /** A post's content, split into its text, data, files and context. */
-export interface ContentReading {
+export interface ParsedContent {
   /** All parts except the context. */
   readonly body: Content;
   /** The text parts, joined with newlines. */
@@ -166,7 +166,7 @@ export function readFiles(content: Content): FilePart[] {
  * console.log(contentText(message.content), context ? `dated ${new Date(context.at)} by its author` : "undated");
  * ```
  */
-export function readContent(content: Content): ContentReading {
+export function readContent(content: Content): ParsedContent {
   const context = readContext(content);
   const body = context === undefined ? content : content.slice(0, -1);
   const texts = body.flatMap((part) => (part.type === "text" ? [part.text] : []));

@@ -6,10 +6,10 @@ import type { Content } from "../types.js";
 import { safeFileName } from "./file_name.js";
 import { markStrings, TextMarker } from "./hidden.js";
 import { tidyProse } from "./prose.js";
-import { type ContentReading, type FilePart, readContent, readFile } from "./read.js";
+import { type ParsedContent, type FilePart, readContent, readFile } from "./read.js";
 
 /** One part of a post, ready to display, with hidden characters replaced by visible placeholders. */
-export type ShownPart =
+export type DisplayPart =
   | {
       /** The kind of part. For `data`, `text` contains JSON. */
       readonly kind: "text" | "data";
@@ -29,7 +29,7 @@ export type ShownPart =
 let dateFormat: Intl.DateTimeFormat | undefined;
 
 /** Formats a time as "21 October 2026, 12:00:00 UTC", so that it reads the same in every time zone. */
-export function timeText(time: string | number): string {
+export function formatTime(time: string | number): string {
   const date = new Date(time);
   dateFormat ??= new Intl.DateTimeFormat("en-GB", { dateStyle: "long", timeZone: "UTC" });
   return `${dateFormat.format(date)}, ${date.toISOString().slice(11, 19)} UTC`;
@@ -39,15 +39,15 @@ export function timeText(time: string | number): string {
  * Describes an attached file for display, omitting its secret key. The size comes first because a download verifies it,
  * and the name last because it could imitate any text that followed it.
  */
-function shownFile(file: FilePart): ShownPart {
+function shownFile(file: FilePart): DisplayPart {
   const name = safeFileName(file.name);
   const text = `Attaches a file of ${file.size.toLocaleString("en")} bytes, said to be ${file.type} and named "${name}"`;
   return { kind: "file", text, file, name };
 }
 
 /** Returns a post's parts ready to display, in their original order and without the context. */
-export function shownParts({ body }: Pick<ContentReading, "body">, marker = new TextMarker()): ShownPart[] {
-  return body.map((part): ShownPart => {
+export function shownParts({ body }: Pick<ParsedContent, "body">, marker = new TextMarker()): DisplayPart[] {
+  return body.map((part): DisplayPart => {
     if (part.type === "text") return { kind: "text", text: marker.mark(tidyProse(part.text, marker)) };
     const file = readFile(part);
     if (file !== undefined) return shownFile(file);
@@ -70,7 +70,7 @@ export function contentText(content: Content): string {
  * Joins the text of display-ready parts with newlines. The result is checked for hidden text again, because several
  * blank parts can add up to a gap that none of them has alone.
  */
-export function joinedText(parts: readonly ShownPart[], marker = new TextMarker()): string {
+export function joinedText(parts: readonly DisplayPart[], marker = new TextMarker()): string {
   const joined = parts.map(({ text }) => text).join("\n");
   return parts.length === 1 && parts[0]?.kind === "text" ? joined : marker.mark(joined);
 }

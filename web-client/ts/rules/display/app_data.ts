@@ -29,7 +29,7 @@ function dataAt(content: Content, index: number): JsonValue | undefined {
  * Returns whether a post has been flagged for spoofing, such as hidden or look-alike characters. The app may not render
  * any part of such a post, because its rendering might not reveal them.
  */
-const hasDisguise = ({ marks }: Pick<PostDisplay, "marks">): boolean => marks.some(({ kind }) => kind === "disguise");
+const hasDisguise = ({ marks }: Pick<PostDisplay, "marks">): boolean => marks.some(({ kind }) => kind === "spoofing");
 
 /** Returns the value of the data part at `index`, or `undefined` if the app is not allowed to render it. */
 export function drawableData(post: WithContent & Pick<PostDisplay, "marks">, index: number): JsonValue | undefined {

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { stepsOf } from "../../../../tests/support/steps.mjs";
 import { filePart, HOSTILE_POSTS } from "../../../../tests/support/hostile_texts.mjs";
 
-const { textBlocks } = await import("../content/blocks.ts");
+const { splitIntoBlocks } = await import("../content/blocks.ts");
 const { displayOf } = await import("./display.ts");
 const { excerptOf, excerptText } = await import("./excerpt.ts");
 const { Transcript } = await import("./transcript.ts");
@@ -42,7 +42,7 @@ test("direction marks that are too many to check are marked, however a post spre
   for (const content of [...spread(lines), [data([PRICE, "a".repeat(2_000)])]]) {
     const { parts, marks } = shown(content);
     assert.match(parts.at(-1).text, /⟨U\+200F/);
-    assert.deepEqual(marks[0], { kind: "disguise", isWarning: true, disguise: "hidden-text" });
+    assert.deepEqual(marks[0], { kind: "spoofing", isWarning: true, spoofing: "hidden-text" });
   }
 });
 
@@ -77,7 +77,7 @@ test("an excerpt says that it is cut, and the cut leaves no half of anything", (
 
 test("the blocks of a text are short, and together they are that text", () => {
   for (const [name, content] of Object.entries(HOSTILE_POSTS)) {
-    const blocks = textBlocks(shown(content).text);
+    const blocks = splitIntoBlocks(shown(content).text);
     assert.ok(blocks.join("") === shown(content).text, name);
     assert.ok(
       blocks.every((block) => [...block].length <= 2_002 && block.isWellFormed()),
@@ -88,8 +88,8 @@ test("the blocks of a text are short, and together they are that text", () => {
 
 test("a block ends with its line, or else with a sentence", () => {
   const lines = [`${"a ".repeat(1_000)}\r\n`, `${"b ".repeat(400)}\n\n`, "c ".repeat(400)];
-  assert.deepEqual(textBlocks(lines.join("")), lines);
-  for (const block of textBlocks("Pay 5 000 000 to Ann. ".repeat(300))) assert.match(block, /^Pay.*Ann\. $/);
+  assert.deepEqual(splitIntoBlocks(lines.join("")), lines);
+  for (const block of splitIntoBlocks("Pay 5 000 000 to Ann. ".repeat(300))) assert.match(block, /^Pay.*Ann\. $/);
 });
 
 const AMOUNTS = ["15000000", "15 000 000", "15,000,000.50", "-15"];
@@ -97,7 +97,7 @@ const AMOUNTS = ["15000000", "15 000 000", "15,000,000.50", "-15"];
 test("no padding makes a block end inside a number", () => {
   for (const amount of AMOUNTS) {
     for (let padding = 985; padding < 1_000; padding++) {
-      const blocks = textBlocks(`${"_".repeat(padding)}${amount}${"_".repeat(2_000)}`);
+      const blocks = splitIntoBlocks(`${"_".repeat(padding)}${amount}${"_".repeat(2_000)}`);
       assert.ok(
         blocks.some((block) => block.includes(amount)),
         `${amount} after ${padding}`,

@@ -3,12 +3,12 @@
  * program would read differently, such as hidden characters, or text that imitates the description of an attached file.
  * Start at `disguisesOf`.
  */
-import { type Disguise, disguisesIn } from "../content/disguised_text.js";
+import { type SpoofingKind, disguisesIn } from "../content/disguised_text.js";
 import type { TextMarker } from "../content/hidden.js";
 import { isObject } from "../content/json.js";
 import { tidyProse } from "../content/prose.js";
-import type { ContentReading } from "../content/read.js";
-import type { ShownPart } from "../content/text.js";
+import type { ParsedContent } from "../content/read.js";
+import type { DisplayPart } from "../content/text.js";
 
 /** Matches a line that starts like the sentence with which Conclave describes an attached file. */
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;
@@ -18,11 +18,11 @@ const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;
  * `parts` must have been created from `reading` with `marker`, and `whole` must be their `joinedText`.
  */
 export function disguisesOf(
-  reading: ContentReading,
-  parts: readonly ShownPart[],
+  reading: ParsedContent,
+  parts: readonly DisplayPart[],
   whole: string,
   marker: TextMarker,
-): Disguise[] {
+): SpoofingKind[] {
   const tidied = reading.body.flatMap((part) => (part.type === "text" ? tidyProse(part.text, marker) : []));
   // Look for an imitated file description in the text as the reader sees it, without soft hyphens and with whitespace
   // normalised.
@@ -30,12 +30,12 @@ export function disguisesOf(
     .flatMap(({ kind, text }) => (kind === "text" ? text : []))
     .join("\n")
     .replace(/[^\S\n]+/g, " ");
-  const found: (Disguise | false)[] = [
+  const found: (SpoofingKind | false)[] = [
     reading.data.some((value) => marker.hasHiddenData(JSON.stringify(value))) && "hidden-text",
     ...disguisesIn([tidied, reading.data], reading.files, marker),
     whole !== parts.map(({ text }) => text).join("\n") && "wide-gap",
     reading.data.some((value) => isObject(value) && Object.hasOwn(value, "conclave")) && "foreign-part",
     OUR_FILE_SENTENCE.test(prose) && "false-file",
   ];
-  return [...new Set(found)].filter((disguise) => disguise !== false);
+  return [...new Set(found)].filter((spoofing) => spoofing !== false);
 }

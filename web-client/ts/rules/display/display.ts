@@ -5,8 +5,8 @@
  */
 import { TextMarker } from "../content/hidden.js";
 import { tidyProse } from "../content/prose.js";
-import { type ContentReading, readContent } from "../content/read.js";
-import { joinedText, type ShownPart, shownParts } from "../content/text.js";
+import { type ParsedContent, readContent } from "../content/read.js";
+import { joinedText, type DisplayPart, shownParts } from "../content/text.js";
 import type { Content } from "../types.js";
 import { memoized } from "../util/memoized.js";
 import { disguisesOf } from "./disguises.js";
@@ -25,7 +25,7 @@ const QUOTED_LENGTH = 400;
 export type AuthorState = "active" | "retired" | "hidden";
 
 /** A memoised `readContent`. All snapshots of a view share the same content objects, so each is parsed only once. */
-export const readingOf: (content: Content) => ContentReading = /* @__PURE__ */ memoized(readContent);
+export const readingOf: (content: Content) => ParsedContent = /* @__PURE__ */ memoized(readContent);
 
 /** Computes and caches the parts of a post's display that depend only on its own content. */
 const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
@@ -37,7 +37,7 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
   const joinMarker = new TextMarker();
   const whole = joinedText(parts, joinMarker);
   const marks = disguisesOf(reading, parts, whole, marker).map(
-    (disguise): MarkReason => ({ kind: "disguise", disguise }),
+    (spoofing): MarkReason => ({ kind: "spoofing", spoofing }),
   );
   return {
     parts,
@@ -55,7 +55,7 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
  * Returns how many characters of a post to quote. A quotation that would end inside a file's description is extended to
  * include all of it, so that "contract.pdf.exe" cannot be quoted as "contract.pdf…".
  */
-function quotedLengthOf(whole: string, parts: readonly ShownPart[]): number {
+function quotedLengthOf(whole: string, parts: readonly DisplayPart[]): number {
   const cut = firstCharacters(whole, QUOTED_LENGTH).length;
   const ends = parts.map(({ kind, text }) => {
     const start = kind === "file" ? whole.lastIndexOf(text, cut - 1) : -1;

@@ -8,7 +8,7 @@ import type { PostDisplay } from "./types.js";
  * Adds display information to consecutive history entries, as in the rows of a view. Quotations and marks (notes and
  * warnings on how a post could be misread) depend on the surrounding posts, so pass more posts than you show.
  *
- * @param retired The hashes of the posts whose device is retired or suspended, according to `judgePost`.
+ * @param retired The hashes of the posts whose device is retired or suspended, according to `checkAuthor`.
  */
 export function withDisplay(
   entries: readonly HistoryEntry[],

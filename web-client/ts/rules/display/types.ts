@@ -2,8 +2,8 @@
  * The public types that describe how a post is displayed. A view's rows include them, and the verification report for
  * an exported history renders them as text.
  */
-import type { Disguise } from "../content/disguised_text.js";
-import type { ShownPart } from "../content/text.js";
+import type { SpoofingKind } from "../content/disguised_text.js";
+import type { DisplayPart } from "../content/text.js";
 import type { AgentAddress } from "../types.js";
 
 /**
@@ -61,7 +61,7 @@ export type MarkReason =
   | { readonly kind: "no-context"; readonly meant: number | undefined }
   /** The post replies to a post that does not appear above it. */
   | { readonly kind: "stray-reply" }
-  | { readonly kind: "disguise"; readonly disguise: Disguise };
+  | { readonly kind: "spoofing"; readonly spoofing: SpoofingKind };
 
 /**
  * A quotation of the post that a reply refers to, according to the reply's author. Two posts can start with the same
@@ -89,7 +89,7 @@ export interface Quotation {
  */
 export interface PostDisplay {
   /** All parts of the post except the context, in their original order. */
-  readonly parts: readonly ShownPart[];
+  readonly parts: readonly DisplayPart[];
   /**
    * All parts except files, as a single string. Data is shown as JSON, and hidden characters as visible placeholders.
    */

@@ -50,7 +50,7 @@ export function keyInFile(start: string): Ed25519Jwk | undefined | "older-format
  *
  * @beta
  */
-export function isKeyText(text: string): boolean {
+export function looksLikeKey(text: string): boolean {
   return /^\s*(\{|urn:|[\da-f\s:-]{32,}$)/i.test(text);
 }
 

@@ -38,14 +38,22 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
     case "limit":
       return ["info", `rate limit ${event.retryAt === null ? "lifted" : "reached"}`, { category: event.category }];
     case "stall": {
-      const { waits } = event;
-      if (waits === null) return ["info", "conversation resumed", { conversation }];
-      return ["info", "conversation stalled", { conversation, for: waits.for, missing: waits.missing.join() }];
+      const { waitingFor } = event;
+      if (waitingFor === null) return ["info", "conversation resumed", { conversation }];
+      return [
+        "info",
+        "conversation stalled",
+        { conversation, for: waitingFor.for, missing: waitingFor.missing.join() },
+      ];
     }
     case "recovery": {
-      const { waits } = event;
-      if (waits === null) return undefined;
-      return ["debug", "conversation recovering", { conversation, phase: waits.phase, missing: waits.missing.join() }];
+      const { waitingFor } = event;
+      if (waitingFor === null) return undefined;
+      return [
+        "debug",
+        "conversation recovering",
+        { conversation, phase: waitingFor.phase, missing: waitingFor.missing.join() },
+      ];
     }
     case "conversation":
       return ["debug", `conversation ${event.state}`, { conversation, reason: event.detail }];
@@ -66,9 +74,9 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
       ];
     case "storage":
       return event.pressure === "none" ? undefined : ["warn", "storage is running out", { pressure: event.pressure }];
-    // The tab that runs the engine already logs a `refusal` (a rejected message) as an ignored message. The other
+    // The tab that runs the engine already logs a `rejection` (a rejected message) as an ignored message. The other
     // events here only tell subscribers to re-read the store.
-    case "refusal":
+    case "rejection":
     case "value":
     case "acknowledgment":
     case "contacts":

@@ -35,6 +35,6 @@ export function fillingUp(bytes: number): ConclaveError {
   return new ConclaveError(
     "quota-exceeded",
     `the object holds ${(bytes / 1e9).toFixed(1)} GB and stops accepting new values at ${NEARLY_FULL_BYTES / 1e9} GB: ` +
-      "deploy a successor with `formerly`, which frees this agent's store",
+      "deploy a successor with `previousNames`, which frees this agent's store",
   );
 }

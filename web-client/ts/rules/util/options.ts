@@ -17,8 +17,7 @@ export type OptionCheck = (options: unknown) => void;
 const SYNONYMS: readonly (readonly [RegExp, string])[] = [
   [/token|auth|api_?key|bearer|jwt/i, "credential"],
   [/url|host|server|endpoint/i, "url"],
-  [/timeout|deadline/i, "within"],
-  [/timeout/i, "timeoutMs"],
+  [/timeout|deadline|within/i, "timeoutMs"],
   [/timeout|abort/i, "signal"],
   [/fingerprint|key/i, "registryKey"],
   [/key/i, "key"],

@@ -20,7 +20,7 @@ import type { Device } from "../../rules/users/device_list.js";
 export type DeviceCheck = "ok" | "retired" | "suspended" | "unaccepted";
 
 /** Who a post is from, and whether the device that wrote it may speak for its user. */
-export interface Judgement {
+export interface AuthorCheck {
   /**
    * The user that the author belongs to. Falls back to the author itself if it is not a device, or if the Registry has
    * never identified its user.
@@ -31,7 +31,7 @@ export interface Judgement {
 }
 
 /** A post whose author is to be checked: a message, a history entry or a `PostEvent`. */
-export interface JudgedPost {
+export interface AuthoredPost {
   readonly author: AgentAddress;
   /**
    * The post's index in the conversation. If it is omitted, earlier checks are ignored and only the device's current
@@ -84,7 +84,7 @@ export function checkOf(author: Author): DeviceCheck {
 export const isProvisional = (author: Author): boolean =>
   author.kind === "unknown" || (author.kind === "device" && author.isStale === true);
 
-export function judge(post: JudgedPost, author: Author): Judgement {
+export function judge(post: AuthoredPost, author: Author): AuthorCheck {
   const from = ("user" in author ? author.user : undefined) ?? post.author;
   return { from, device: checkOf(author) };
 }

@@ -56,7 +56,7 @@ export function Display(props: DisplayProps): ReactNode {
   const { row, show } = props;
   const author = row.mine ? undefined : show.name(row.from);
   const formatsText = useContext(RenderTextContext) !== undefined;
-  // Deduplicate the post's warnings by their text, because different kinds of spoofing (`disguise` marks) can have the
+  // Deduplicate the post's warnings by their text, because different kinds of spoofing (`spoofing` marks) can have the
   // same wording.
   const marks = new Map(row.marks.map((mark) => [show.labels.mark(mark, author), mark]));
   return (

@@ -3,9 +3,9 @@
  * parts are split into *blocks*. All blocks are in the document, but the browser lays out only those near the viewport.
  */
 import { memo, type ReactNode } from "react";
-import { BLOCK_LENGTH, textBlocks } from "../../../rules/content/blocks.js";
+import { BLOCK_LENGTH, splitIntoBlocks } from "../../../rules/content/blocks.js";
 import { LINKS_MAX } from "../../../rules/content/links.js";
-import type { ShownPart } from "../../../rules/content/text.js";
+import type { DisplayPart } from "../../../rules/content/text.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import { DataPart } from "./cards.js";
 import { PostFile } from "./files.js";
@@ -25,15 +25,15 @@ const block = (children: ReactNode, index: number): ReactNode => (
  * Renders a text or data part. A post's link limit is divided among its parts. Data parts get no links, because JSON
  * escaping can alter a URL.
  */
-function drawText({ kind, text }: ShownPart, partCount: number): ReactNode {
-  const blocks = kind === "text" ? blocksWithLinks(text, Math.floor(LINKS_MAX / partCount)) : textBlocks(text);
+function drawText({ kind, text }: DisplayPart, partCount: number): ReactNode {
+  const blocks = kind === "text" ? blocksWithLinks(text, Math.floor(LINKS_MAX / partCount)) : splitIntoBlocks(text);
   return text.length > BLOCK_LENGTH ? blocks.map(block) : blocks[0];
 }
 
 interface PartsProps {
   /** The hash of the post that contains the parts. */
   readonly hash: string;
-  readonly parts: readonly ShownPart[];
+  readonly parts: readonly DisplayPart[];
   /**
    * The post's row, passed only if the app supplies `renderText`. A row changes with every signature, which defeats the
    * `memo` around `Parts`.

@@ -38,7 +38,7 @@ function assertStates(states) {
 }
 
 test("the chat says since when a member is awaited", () => {
-  const notices = noticesOf(factsOf({ ...AWAITED, awaitedSince: 7 }));
+  const notices = noticesOf(factsOf({ ...AWAITED, waitingSince: 7 }));
   assert.deepEqual(notices, [
     { kind: "waitingForMembers", members: ["user:ann"], since: 7, enough: undefined, posts: 0 },
   ]);

@@ -179,7 +179,7 @@ function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefin
     return {
       kind: "waitingForMembers",
       members,
-      since: view.awaitedSince,
+      since: view.waitingSince,
       enough: enoughOf(view, members.length),
       posts: 0,
     };

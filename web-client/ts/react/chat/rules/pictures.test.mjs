@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { autoDownloads, needsRedraw } from "./pictures.ts";
 
-const BEN = { agent: "agent:ben", standing: "known" };
+const BEN = { agent: "agent:ben", contactStatus: "known" };
 
 /** Returns whether a file is downloaded automatically. By default, it is a small picture from Ben, a known contact. */
 function isDownloaded({ file, row, view, contacts = [BEN] }) {
@@ -25,7 +25,7 @@ test("the pictures of a known member and her own are downloaded", () => {
 test("nothing is downloaded for a stranger, a blocked member or a retired device", () => {
   for (const facts of [
     { contacts: [] },
-    { contacts: [{ ...BEN, standing: "blocked" }] },
+    { contacts: [{ ...BEN, contactStatus: "blocked" }] },
     { row: { author: "agent:eve" } },
     { row: { isRetired: true } },
     { view: { invitation: { from: "agent:eve" } } },

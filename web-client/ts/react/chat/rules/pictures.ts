@@ -21,7 +21,7 @@ export const claimedPictures = ({ parts }: Row): FilePart[] =>
   parts.flatMap((part) => (part.kind === "file" && claimsPicture(part.file) ? [part.file] : []));
 
 export const knownAgents = (contacts: readonly Contact[]): Set<AgentAddress> =>
-  new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
+  new Set(contacts.filter(({ contactStatus }) => contactStatus === "known").map(({ agent }) => agent));
 
 /**
  * Returns the pictures that may be downloaded without a click. Each author is judged individually, because a known

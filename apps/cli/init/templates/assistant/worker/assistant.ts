@@ -50,12 +50,12 @@ export class Assistant extends AgentObject<Env> {
   protected onMessage(message: Message, context: MessageContext) {
     // Orders are placed or declined by code, never by the model.
     const choice = readChoice(message);
-    if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, context.from, message, choice));
+    if (choice) return this.withEndpoint((endpoint) => this.#orders.decide(endpoint, context.from, message, choice));
 
     if (isNewChat(message)) return "This is a new chat. I will ignore the messages above.";
     const model = configuredModel(this.env);
     if (!model) return "I cannot answer yet, because no language model is configured.";
-    return this.use((endpoint) => this.#answer(endpoint, model, message, context));
+    return this.withEndpoint((endpoint) => this.#answer(endpoint, model, message, context));
   }
 
   protected onTimer(name: string, context: TimerContext) {

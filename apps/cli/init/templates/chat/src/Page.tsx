@@ -13,11 +13,12 @@ const isBeyondRepair = (error: unknown) =>
 
 /** The frame around the app, which shows the signed-in user and any connection problem. */
 export function Page({ user, children }: { user: string; children: ReactNode }) {
-  const { status, error, retry, reset } = useConnection();
+  const { status, error, retry, deleteStoreAndReopen } = useConnection();
   const endpoint = useEndpoint();
 
   const askAndReset = () =>
-    confirm("Permanently delete all conversations on this device? Export any that you need first.") && reset();
+    confirm("Permanently delete all conversations on this device? Export any that you need first.") &&
+    deleteStoreAndReopen();
 
   /**
    * Disables push before signing out, so that the next person to use this browser does not get this user's

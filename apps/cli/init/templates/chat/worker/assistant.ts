@@ -23,7 +23,7 @@ export class Assistant extends AgentObject<Env> {
    */
   protected onMessage(message: Message, { from }: MessageContext) {
     const choice = readChoice(message);
-    if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, from, message, choice));
+    if (choice) return this.withEndpoint((endpoint) => this.#orders.decide(endpoint, from, message, choice));
 
     const text = contentText(message.content);
     const proposal = parseCommand(text);

@@ -37,6 +37,6 @@ export async function createReceipt(endpoint: Endpoint, order: Order, signal: Ab
 function warningsOf({ verdict, findings, result }: Report): string[] {
   if (verdict === "failed") return [verdict];
   const ignored = result?.members.length === 2 ? "unclear-member" : undefined;
-  const doubts = findings.flatMap((finding) => (finding.support === "full" ? [] : finding.doubts));
+  const doubts = findings.flatMap((finding) => (finding.support === "full" ? [] : finding.concerns));
   return doubts.filter((doubt) => severityOf([doubt]) === "warning" && doubt !== ignored);
 }

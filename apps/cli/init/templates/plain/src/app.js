@@ -1,6 +1,6 @@
 // A chat between two agents, whose names come from the URL: /?name=alice&to=bob
 
-import { Endpoint, textBlocks } from "@conclave/client";
+import { Endpoint, splitIntoBlocks } from "@conclave/client";
 import { conversation } from "@conclave/client/app";
 import { postItem, warningOf } from "./post.js";
 import { SeenRows } from "./seen.js";
@@ -122,7 +122,7 @@ function show(snapshot) {
   element("invitation").hidden = !invitation?.isWaiting;
   element("send").hidden = Boolean(invitation?.isWaiting);
   // The browser lays out this screen reader element even though it is hidden, so give it only the start of a long text.
-  const [start, more] = textBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
+  const [start, more] = splitIntoBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
   readOut("newest", more ? `${start}…` : start);
 }
 

@@ -1,7 +1,7 @@
 // Renders one post. An export shows a post's parts, the post that it replies to, and its marks (notes and warnings), so
 // the page must show them too.
 
-import { textBlocks } from "@conclave/client";
+import { splitIntoBlocks } from "@conclave/client";
 
 /**
  * The text for each kind of mark (a note or warning on a post). Only the author knows which posts they had seen, so
@@ -17,7 +17,7 @@ const MARKS = {
   unchecked: "This page cannot check which posts the sender had seen.",
   "no-context": "This may be a reply to an earlier post rather than the post above.",
   "stray-reply": "This is a reply to a post that does not appear above it.",
-  disguise: "This post contains characters or data that could be misleading. Read it carefully.",
+  spoofing: "This post contains characters or data that could be misleading. Read it carefully.",
 };
 
 function make(tag, className, ...children) {
@@ -27,7 +27,7 @@ function make(tag, className, ...children) {
 }
 
 /** Splits text into block elements, because a malicious text could take seconds to lay out in a single element. */
-const blocksOf = (text) => textBlocks(text).map((block) => make("span", "block", block));
+const blocksOf = (text) => splitIntoBlocks(text).map((block) => make("span", "block", block));
 const nameOf = (agent) => agent.replace("agent:", "");
 const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
 
